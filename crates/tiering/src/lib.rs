@@ -8,7 +8,8 @@
 //! The crate has no runtime, clock or socket. Its futures wait only for a [`Bucket`] and a
 //! [`Leader`], so a simulation decides when each step ends and whether it fails.
 //!
-//! Reading order: `manifest` and `piece` (the formats), `reading`, `policy`, `copier`.
+//! Reading order: `manifest` and `piece` (the formats), `reading`, `policy`, `copier`; for
+//! backups also `snapshots` and `stored_log`.
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
@@ -21,14 +22,17 @@ mod object;
 mod piece;
 mod policy;
 mod reading;
+mod snapshots;
 mod stored_log;
+mod transactions;
 
 pub use bucket::{Bucket, BucketError, BucketFuture, Folder};
-pub use copier::{Batches, Copier, CopyError, Leader, LocalLog, Progress};
+pub use copier::{Batches, Copier, CopyError, Leader, LocalLog, Progress, is_incomplete};
 pub use manifest::{Manifest, Piece};
 pub use memory_bucket::MemoryBucket;
 pub use object::{Address, Object};
 pub use piece::{Aborted, Block, PieceIndex};
 pub use policy::{CopyLag, Policy, Retention, Span};
 pub use reading::{FoundRecord, Reader, RemoteBatches, Unread};
-pub use stored_log::{PieceContent, StoredLog};
+pub use snapshots::{ListedBackups, SnapshotName};
+pub use stored_log::{Destination, PieceContent, StoredLog};

@@ -1,4 +1,5 @@
 use bytes::Bytes;
+use raftsman_metadata::RemoteLog;
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use crate::encoding;
@@ -20,6 +21,18 @@ pub struct Manifest {
     /// What earlier manifests listed and may not be deleted yet.
     #[prost(message, repeated, tag = "3")]
     pub(crate) retired: Vec<Retired>,
+    /// The log start offset when the manifest was written.
+    #[prost(int64, tag = "4")]
+    pub(crate) start: Offset,
+    /// The version of the tiered remote log that the manifest was written for; 0 for a backup.
+    #[prost(uint64, tag = "5")]
+    pub(crate) tiered_version: u64,
+    /// How far the log was compacted when it was last copied as a whole.
+    #[prost(int64, tag = "6")]
+    pub(crate) compacted_upto: Offset,
+    /// Whether the topic has had the cleanup policy `compact` since then.
+    #[prost(bool, tag = "7")]
+    pub(crate) was_compactable: bool,
 }
 
 /// A range of the log: the objects `NAME.log` and `NAME.meta`, or the page `NAME.manifest`.
@@ -62,6 +75,16 @@ pub(crate) struct Retired {
     pub with_contents: bool,
     #[prost(int64, tag = "3")]
     pub at_ms: i64,
+    /// A metadata version from which on the object is unused. 0 in the manifest that retires it,
+    /// because that is written before its commit.
+    #[prost(uint64, tag = "4")]
+    pub unused_since: u64,
+}
+
+impl Retired {
+    pub fn new(object: String, with_contents: bool, at: WallTime) -> Retired {
+        Retired { object, with_contents, at_ms: at.0, unused_since: 0 }
+    }
 }
 
 impl Piece {
@@ -102,6 +125,11 @@ pub(crate) fn epoch_in(object: &str) -> Option<LeaderEpoch> {
     rest.split_once('-')?.0.parse().ok().map(LeaderEpoch)
 }
 
+/// The first offset of a piece, or the end offset of a manifest.
+pub(crate) fn offset_in(object: &str) -> Option<Offset> {
+    object.split_once('-')?.0.parse().ok()
+}
+
 /// A name cannot lead out of its folder.
 fn is_name(name: &str) -> bool {
     name.starts_with(|first: char| first.is_ascii_digit())
@@ -132,6 +160,18 @@ impl Manifest {
         self.pieces.iter().map(|piece| piece.newest_ms).max().unwrap_or(-1)
     }
 
+    /// `log`, with this manifest under the given name.
+    pub(crate) fn summary(&self, name: &str, log: RemoteLog) -> RemoteLog {
+        let last_epoch = self.epochs.last().map_or(LeaderEpoch::NONE, |last| LeaderEpoch(last.epoch));
+        RemoteLog {
+            last_epoch,
+            bytes: self.bytes(),
+            max_timestamp: self.newest_ms(),
+            manifest: Some(name.into()),
+            ..log
+        }
+    }
+
     /// The pieces and pages with offsets from this one on.
     pub(crate) fn pieces_from(&self, offset: Offset) -> &[Piece] {
         &self.pieces[self.pieces.partition_point(|piece| piece.end <= offset)..]
@@ -139,7 +179,7 @@ impl Manifest {
 
     /// Adds a piece at the end, with the leader epochs of its batches.
     pub(crate) fn push(&mut self, piece: Piece, epochs: Vec<EpochStart>) {
-        self.append(Manifest { pieces: vec![piece], epochs, retired: Vec::new() });
+        self.append(Manifest { pieces: vec![piece], epochs, ..Manifest::default() });
     }
 
     /// Adds the pieces of another manifest at the end.
@@ -152,7 +192,7 @@ impl Manifest {
     /// Retires the first piece or page.
     pub(crate) fn retire_first(&mut self, now: WallTime) {
         let piece = self.pieces.remove(0);
-        let retired = |object| Retired { object, with_contents: piece.is_page, at_ms: now.0 };
+        let retired = |object| Retired::new(object, piece.is_page, now);
         self.retired.extend(piece.objects().into_iter().map(retired));
         let start = self.pieces.first().map(|first| first.start);
         let current = |start| self.epochs.partition_point(|entry| entry.start <= start).saturating_sub(1);
@@ -168,7 +208,7 @@ impl Manifest {
 
     /// Retires a manifest or a page, but not what it lists.
     pub(crate) fn retire_manifest(&mut self, name: &str, now: WallTime) {
-        self.retired.push(Retired { object: manifest_object(name), with_contents: false, at_ms: now.0 });
+        self.retired.push(Retired::new(manifest_object(name), false, now));
     }
 
     /// Replaces the first entry, which is this page, by its pieces.
@@ -202,7 +242,7 @@ impl Manifest {
         }
         let retired: Vec<Retired> = self.retired.extract_if(.., |retired| !retired.with_contents).collect();
         let (name, at_ms) = (name(), retired.iter().map(|retired| retired.at_ms).max()?);
-        self.retired.push(Retired { object: manifest_object(&name), with_contents: true, at_ms });
+        self.retired.push(Retired::new(manifest_object(&name), true, WallTime(at_ms)));
         Some((name, Manifest { retired, ..Manifest::default() }))
     }
 }

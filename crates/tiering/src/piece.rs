@@ -53,6 +53,13 @@ pub struct Aborted {
     pub last_offset: Offset,
 }
 
+impl Aborted {
+    /// Whether a transactional batch of this producer at this offset belongs to the transaction.
+    pub fn contains(&self, producer_id: i64, offset: Offset) -> bool {
+        self.producer_id == producer_id && (self.first_offset..self.last_offset).contains(&offset)
+    }
+}
+
 impl BlockEntry {
     pub fn range(&self) -> Range<u64> {
         self.position..self.position.saturating_add(u64::from(self.bytes))
@@ -77,6 +84,8 @@ pub(crate) struct Description {
     pub piece: Piece,
     pub index: PieceIndex,
     pub epochs: Vec<EpochStart>,
+    /// Whether compaction has removed records from the piece's range.
+    pub has_gaps: bool,
 }
 
 /// Describes chunks of whole batches that were read from `start` on. `None` if there are none.
@@ -89,6 +98,7 @@ pub(crate) fn describe(
 ) -> Option<Description> {
     let (mut blocks, mut epochs) = (Vec::new(), Vec::<EpochStart>::new());
     let (mut headers, mut position, mut bytes) = (Vec::new(), 0, 0);
+    let (mut next, mut has_gaps) = (start, false);
     for batch in chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false).flatten()) {
         let header = *batch.header();
         if !headers.is_empty() && bytes + header.size_in_bytes() as u64 - position > BLOCK_BYTES {
@@ -98,6 +108,8 @@ pub(crate) fn describe(
         if epochs.last().is_none_or(|last| last.epoch != header.partition_leader_epoch.0) {
             epochs.push(EpochStart { epoch: header.partition_leader_epoch.0, start: header.base_offset.max(start) });
         }
+        has_gaps |= header.base_offset > next || header.record_count <= header.last_offset_delta;
+        next = header.next_offset();
         bytes += header.size_in_bytes() as u64;
         headers.push(header);
     }
@@ -109,7 +121,7 @@ pub(crate) fn describe(
     aborted.sort_unstable_by_key(|aborted| aborted.last_offset);
     aborted.dedup();
     let piece = Piece { name, start, end, bytes, max_timestamp, newest_ms, is_page: false };
-    Some(Description { piece, index: PieceIndex { blocks, aborted }, epochs })
+    Some(Description { piece, index: PieceIndex { blocks, aborted }, epochs, has_gaps })
 }
 
 impl PieceIndex {

@@ -45,6 +45,13 @@ pub struct Span {
     pub is_active: bool,
 }
 
+impl Policy {
+    /// Whether deletions that were decided under an earlier policy are still wanted.
+    pub(crate) fn confirms(&self, earlier: &Policy) -> bool {
+        self.is_tiered == earlier.is_tiered && [self.retention, Retention::default()].contains(&earlier.retention)
+    }
+}
+
 impl Retention {
     /// Whether the oldest span of a log of `total` bytes has to go. As in Kafka, at least
     /// `retention.bytes` stay.

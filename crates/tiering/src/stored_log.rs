@@ -1,11 +1,18 @@
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt, stream};
 use raftsman_metadata::RemoteLog;
 use raftsman_types::Offset;
 
 use crate::manifest::{Piece, manifest_object};
 use crate::object::{damaged, load_index, load_manifest, load_page};
-use crate::piece::{Aborted, Block};
+use crate::piece::{Aborted, Block, PieceIndex};
+use crate::transactions::OpenTransactions;
 use crate::{Bucket, BucketError, Folder};
+
+/// The most pieces of one log that are transferred at a time.
+const TRANSFERS: usize = 8;
 
 /// A whole remote log, for restores.
 #[derive(Debug)]
@@ -16,6 +23,15 @@ pub struct StoredLog<'a> {
     pieces: Vec<Piece>,
     /// The pages, then the manifest.
     manifests: Vec<String>,
+}
+
+/// The folder that a log is restored into.
+#[derive(Debug)]
+pub struct Destination<'a> {
+    pub bucket: &'a dyn Bucket,
+    pub folder: Folder,
+    /// The keys that an interrupted restore has written.
+    pub present: &'a BTreeSet<String>,
 }
 
 #[derive(Debug)]
@@ -66,14 +82,81 @@ impl<'a> StoredLog<'a> {
     pub async fn read(&self, piece: &Piece) -> Result<PieceContent, BucketError> {
         let index = load_index(self.bucket, self.folder.key(&piece.index_object())).await?;
         let key = self.folder.key(&piece.log_object());
+        let batches = self.check(piece, &index, &self.bucket.get(&key, None).await?).map_err(damaged(key))?;
+        Ok(PieceContent { batches, aborted: index.aborted })
+    }
+
+    /// Verifies all checksums, and copies the log if there is a destination. Returns the transactions
+    /// that are open at the end of the log, which the copy lists as aborted. The result of `turn` is
+    /// held while a piece is in memory.
+    ///
+    /// # Errors
+    /// Either bucket's, or `Damaged`.
+    pub async fn verify<T>(
+        &self,
+        copy_to: Option<&Destination<'_>>,
+        turn: impl AsyncFn(&Piece) -> T,
+    ) -> Result<Vec<Aborted>, BucketError> {
+        let verify = async |piece| {
+            let _turn = turn(piece).await;
+            let index = load_index(self.bucket, self.folder.key(&piece.index_object())).await?;
+            let batches = self.verify_piece(piece, &index, copy_to).await?;
+            Ok::<_, BucketError>((OpenTransactions::of_piece(&[batches], &index.aborted), index))
+        };
+        let mut verified = stream::iter(self.pieces()).map(|piece| verify(piece)).buffered(TRANSFERS);
+        let (mut open, mut indexes) = (OpenTransactions::default(), Vec::new());
+        while let Some((of_piece, index)) = verified.try_next().await? {
+            open.append(of_piece);
+            indexes.push(index);
+        }
+        let open = open.abort_at(self.pieces.last().map_or(self.start, |last| last.end));
+        let Some(to) = copy_to else { return Ok(open) };
+        let puts = stream::iter(self.pieces().iter().zip(indexes)).map(|(piece, mut index)| {
+            index.aborted.extend(open.iter().filter(|open| open.first_offset < piece.end));
+            index.aborted.sort_by_key(|aborted| aborted.last_offset);
+            async move { to.bucket.put(&to.folder.key(&piece.index_object()), vec![index.encode()]).await }
+        });
+        puts.buffer_unordered(TRANSFERS).try_collect::<()>().await?;
+        for object in &self.manifests {
+            let manifest = load_manifest(self.bucket, self.folder.key(object)).await?;
+            to.bucket.put(&to.folder.key(object), vec![manifest.encode()]).await?;
+        }
+        Ok(open)
+    }
+
+    async fn verify_piece(
+        &self,
+        piece: &Piece,
+        index: &PieceIndex,
+        copy_to: Option<&Destination<'_>>,
+    ) -> Result<Bytes, BucketError> {
+        let object = piece.log_object();
+        // A damaged copy is overwritten below.
+        if let Some(to) = copy_to.filter(|to| to.present.contains(&to.folder.key(&object)))
+            && let Ok(batches) = self.check(piece, index, &to.bucket.get(&to.folder.key(&object), None).await?)
+        {
+            return Ok(batches);
+        }
+        let key = self.folder.key(&object);
         let bytes = self.bucket.get(&key, None).await?;
+        let batches = self.check(piece, index, &bytes).map_err(damaged(key))?;
+        if let Some(to) = copy_to {
+            to.bucket.put(&to.folder.key(&object), vec![bytes]).await?;
+        }
+        Ok(batches)
+    }
+
+    /// Returns the batches from the log start on.
+    fn check(&self, piece: &Piece, index: &PieceIndex, bytes: &Bytes) -> Result<Bytes, String> {
         let (mut position, mut kept) = (0, 0);
         for entry in &index.blocks {
             let end = bytes.len().min(position + entry.bytes as usize);
-            let block = Block::check(bytes.slice(position..end), entry).map_err(damaged(key.clone()))?;
-            kept += block.read(self.start, usize::MAX, true).0.len();
+            kept += Block::check(bytes.slice(position..end), entry)?.read(self.start, usize::MAX, true).0.len();
             position = end;
         }
-        Ok(PieceContent { batches: bytes.slice(position - kept..position), aborted: index.aborted })
+        if position as u64 != piece.bytes || index.blocks.last().map(|last| last.end) != Some(piece.end) {
+            return Err("its size or offsets differ from the manifest".to_owned());
+        }
+        Ok(bytes.slice(position - kept..position))
     }
 }

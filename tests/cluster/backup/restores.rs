@@ -266,6 +266,54 @@ fn files_below(folder: &Path, ending: &str) -> Vec<PathBuf> {
 }
 
 #[test]
+fn verify_and_restore_name_each_damaged_object() {
+    let ((from, from_url), (_to, to_url)) = (folder_bucket(), folder_bucket());
+    let old = one_node(&from_url);
+    old.tools().create_topic("orders", 1, 1);
+    for (value, offsets) in [("a", 1), ("b", 2)] {
+        write(&old.tools(), "orders", 0, &[value]);
+        wait_for_backup(&["--from", &from_url], &[("orders", offsets)]);
+    }
+    drop(old);
+    let new = one_node(&to_url);
+    let restore = |words: &[&str]| new.tools().run("restore", &[&["--from", &from_url], words].concat());
+    for ending in [".log", ".meta", ".manifest"] {
+        let path = files_below(from.path(), ending).into_iter().max().unwrap();
+        let content = std::fs::read(&path).unwrap();
+        std::fs::write(&path, [&content[..content.len() - 1], b"?"].concat()).unwrap();
+        for words in [&["--verify"][..], &[]] {
+            let printed = restore(words).unwrap_err();
+            assert!(printed.contains(path.file_name().unwrap().to_str().unwrap()), "{printed}");
+        }
+        std::fs::write(&path, content).unwrap();
+    }
+    assert!(restore(&["--verify"]).unwrap().contains("Verified 1 topic"));
+    assert_eq!(new.tools().run("kafka-topics", &["--list"]).unwrap().trim(), "");
+}
+
+#[test]
+fn restarts_continue_the_backups_and_restored_metadata_begins_a_generation() {
+    let (folder, url) = folder_bucket();
+    let mut cluster = one_node(&url);
+    let tools = cluster.tools();
+    let verify = || tools.run("restore", &["--from", &url, "--verify"]);
+    let mut restart = |topic| {
+        cluster.node(1).stop(PATIENCE);
+        cluster.start_nodes();
+        tools.create_topic(topic, 1, 1);
+        wait_for_backup(&["--from", &url], &[(topic, 0)]);
+    };
+    restart("first");
+    restart("second");
+    assert!(verify().unwrap().contains("Verified 2 topics"));
+    // To the broker, a snapshot with a version from the future means that its metadata went back.
+    let snapshot = files_below(folder.path(), ".snapshot").into_iter().max().unwrap();
+    std::fs::copy(&snapshot, snapshot.with_file_name("0000000000001-9999-0.snapshot")).unwrap();
+    restart("third");
+    assert!(verify().unwrap_err().contains("add --as-of 1970-01-01T00:00:00.001Z"));
+}
+
+#[test]
 fn a_killed_restore_goes_on_where_it_was() {
     let ((from, from_url), (to, to_url)) = (folder_bucket(), folder_bucket());
     let old = one_node(&from_url);

@@ -6,14 +6,14 @@ use chrono::{DateTime, SecondsFormat};
 use raftsman_bucket::ObjectBucket;
 use raftsman_metadata::{MetadataImage, RemoteLog, StaticSettings};
 use raftsman_records::{BatchError, Record, split_batches};
-use raftsman_server::backup::{Snapshot, SnapshotName, last_of_earlier_lives};
-use raftsman_tiering::{Aborted, BucketError, Folder, StoredLog};
-use raftsman_types::TopicIdPartition;
+use raftsman_server::backup::Snapshot;
+use raftsman_tiering::{Aborted, BucketError, Folder, SnapshotName, StoredLog, is_incomplete};
+use raftsman_types::{TopicId, TopicIdPartition};
 
 use super::RestoreArguments;
 use crate::failure::Failure;
 use crate::kafka::{Table, TableStyle};
-use crate::output::say;
+use crate::output::{count, say};
 
 pub(super) struct Backup<'a> {
     pub bucket: &'a ObjectBucket,
@@ -34,6 +34,20 @@ fn time_of(name: SnapshotName) -> String {
     DateTime::from_timestamp_millis(name.taken_at.0).unwrap_or_default().to_rfc3339_opts(SecondsFormat::Millis, true)
 }
 
+/// The last snapshot of each generation but the newest.
+fn last_of_earlier_generations(names: &[SnapshotName]) -> impl Iterator<Item = SnapshotName> + '_ {
+    names.windows(2).filter(|pair| pair[0].generation != pair[1].generation).map(|pair| pair[0])
+}
+
+/// Ends the list with the snapshot closest before a time. After a clock jump, times are not in order.
+fn truncate_at(names: &mut Vec<SnapshotName>, time_ms: i64) {
+    if names.iter().any(|name| name.taken_at.0 >= time_ms) {
+        names.retain(|name| name.taken_at.0 <= time_ms);
+        let closest = names.iter().copied().max_by_key(|name| name.taken_at);
+        names.retain(|name| Some(*name) <= closest);
+    }
+}
+
 /// The clusters that have backups, with those up to `--as-of`.
 async fn find(
     bucket: &ObjectBucket,
@@ -46,8 +60,8 @@ async fn find(
     let (mut found, mut oldest) = (Vec::new(), None);
     for cluster_id in clusters {
         let mut names = SnapshotName::list(bucket, &cluster_id).await?;
-        oldest = oldest.into_iter().chain(names.first().copied()).min();
-        names.retain(|name| arguments.as_of.is_none_or(|time| name.taken_at.0 <= time));
+        oldest = oldest.into_iter().chain(names.iter().copied()).min_by_key(|name| name.taken_at);
+        truncate_at(&mut names, arguments.as_of.unwrap_or(i64::MAX));
         if !names.is_empty() {
             found.push((cluster_id, names));
         }
@@ -68,7 +82,7 @@ async fn find(
 pub(super) async fn list(bucket: &ObjectBucket, arguments: &RestoreArguments) -> Result<(), Failure> {
     for (cluster_id, names) in find(bucket, arguments).await? {
         say!("Backups of cluster {cluster_id}:");
-        let lost: Vec<SnapshotName> = last_of_earlier_lives(&names).collect();
+        let lost: Vec<SnapshotName> = last_of_earlier_generations(&names).collect();
         for name in &names {
             let note = if lost.contains(name) { " (the last before the cluster was formed again)" } else { "" };
             say!("  {}{note}", time_of(*name));
@@ -84,7 +98,8 @@ pub(super) async fn list(bucket: &ObjectBucket, arguments: &RestoreArguments) ->
             let partitions = backup.image.topic(*id).map_or(0, |topic| topic.partitions.len());
             let offsets: i64 = logs.iter().map(|log| log.next_offset() - log.start).sum();
             let bytes: u64 = logs.iter().map(|log| log.bytes).sum();
-            table.push([name.to_string(), partitions.to_string(), offsets.to_string(), bytes.to_string()]);
+            let offsets = backup.check_complete(*id).map_or("incomplete".to_owned(), |()| offsets.to_string());
+            table.push([name.to_string(), partitions.to_string(), offsets, bytes.to_string()]);
         }
         table.print();
     }
@@ -95,19 +110,19 @@ impl<'a> Backup<'a> {
     pub(super) async fn choose(
         bucket: &'a ObjectBucket,
         arguments: &RestoreArguments,
-        target_id: &str,
+        target_id: Option<&str>,
     ) -> Result<Backup<'a>, Failure> {
         let (mut clusters, topic) = (find(bucket, arguments).await?, arguments.topic.as_deref());
         // A new cluster makes backups of its own into the same bucket.
         if topic.is_none() && clusters.len() > 1 {
-            clusters.retain(|(id, _)| id != target_id);
+            clusters.retain(|(id, _)| Some(id.as_str()) != target_id);
         }
         if let ([(_, names)], None, None) = (&clusters[..], topic, arguments.as_of)
-            && let (Some(lost), Some(newest)) = (last_of_earlier_lives(names).last(), names.last())
+            && let (Some(lost), Some(newest)) = (last_of_earlier_generations(names).last(), names.last())
         {
             return Err(Failure::Usage(format!(
-                "the cluster was formed again with the same id. For its last backup before that, add --as-of {}; for the \
-                 newest, --as-of {}",
+                "the cluster was formed again with the same id, or from a copy of its metadata. For its last backup \
+                 before that, add --as-of {}; for the newest, --as-of {}",
                 time_of(lost),
                 time_of(*newest)
             )));
@@ -160,6 +175,22 @@ impl<'a> Backup<'a> {
         Ok(None)
     }
 
+    /// Fails if the leader of a partition had not finished a copy when the backup was taken.
+    pub(super) fn check_complete(&self, topic_id: TopicId) -> Result<(), String> {
+        let partitions = self.image.topic(topic_id).into_iter().flat_map(|topic| topic.partitions.keys().copied());
+        let log = |partition| self.image.remote_logs.get(&TopicIdPartition { topic_id, partition });
+        let lacking = Vec::from_iter(partitions.filter(|index| log(*index).is_none_or(|log| is_incomplete(log))));
+        if lacking.is_empty() {
+            return Ok(());
+        }
+        let partitions = count(lacking.len(), "partition");
+        Err(format!("the backup has no complete copy of {partitions} {lacking:?}; --as-of selects another backup"))
+    }
+
+    pub(super) async fn open(&self, at: TopicIdPartition, log: &RemoteLog) -> Result<StoredLog<'a>, BucketError> {
+        StoredLog::open(self.bucket, Folder::new(&self.cluster_id, at), log).await
+    }
+
     /// Visits the committed records of a topic, those of each partition in order. A topic that the
     /// backup lacks has none.
     pub(super) async fn read(
@@ -169,19 +200,18 @@ impl<'a> Backup<'a> {
     ) -> Result<(), Failure> {
         let Some(&topic_id) = self.image.topic_ids.get(topic) else { return Ok(()) };
         for (partition, log) in self.image.remote_logs_of(topic_id) {
-            let folder = Folder::new(&self.cluster_id, TopicIdPartition { topic_id, partition });
-            let stored = StoredLog::open(self.bucket, folder, log).await?;
+            let stored = self.open(TopicIdPartition { topic_id, partition }, log).await?;
+            let unfinished = stored.verify(None, async |_| ()).await?;
             for piece in stored.pieces() {
                 let content = stored.read(piece).await?;
                 let unreadable =
                     |why: String| Failure::Said(format!("{topic}-{partition} in the backup cannot be read: {why}"));
                 for batch in split_batches(content.batches, false) {
                     let batch = batch.map_err(|error| unreadable(error.to_string()))?;
-                    let has_it = |aborted: &Aborted| {
-                        aborted.producer_id == batch.header().producer_id.0
-                            && (aborted.first_offset..=aborted.last_offset).contains(&batch.base_offset())
-                    };
-                    if batch.is_control() || (batch.is_transactional() && content.aborted.iter().any(has_it)) {
+                    let has_it =
+                        |aborted: &Aborted| aborted.contains(batch.header().producer_id.0, batch.base_offset());
+                    let is_aborted = batch.is_transactional() && content.aborted.iter().chain(&unfinished).any(has_it);
+                    if batch.is_control() || is_aborted {
                         continue;
                     }
                     let mut records =

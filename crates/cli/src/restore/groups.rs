@@ -87,6 +87,9 @@ async fn offsets_in_backup(
         Kind::Consumer => "__consumer_offsets",
         Kind::Share => "__share_group_state",
     };
+    if let Some(Err(why)) = restore.backup.image.topic_ids.get(topic).map(|id| restore.backup.check_complete(*id)) {
+        restore.problem(format_args!("{topic}: {why}"));
+    }
     restore.backup.read(topic, replay).await?;
     let mut groups: BTreeMap<String, Offsets> = BTreeMap::new();
     for ((group, topic_id, partition), offset) in positions {

@@ -3,7 +3,7 @@
 //! Every step adds only what the cluster lacks, so running the command again resumes it.
 //!
 //! Reading order: `backup` (which one, and what is in it), `plan` (the topic to create), `topics`,
-//! then `groups`, `schemas` and `settings`.
+//! then `groups`, `schemas` and `settings`. `verify` only reads.
 
 mod backup;
 mod groups;
@@ -11,6 +11,7 @@ mod plan;
 mod schemas;
 mod settings;
 mod topics;
+mod verify;
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -69,6 +70,9 @@ pub struct RestoreArguments {
     /// Only show the backups, and the topics in the last of them.
     #[arg(long)]
     list: bool,
+    /// Only read the backup and verify its checksums. Needs no cluster and changes nothing.
+    #[arg(long, conflicts_with = "list")]
+    verify: bool,
 }
 
 fn time(text: &str) -> Result<i64, &'static str> {
@@ -136,9 +140,12 @@ pub fn run(arguments: &RestoreArguments) -> Result<ExitCode, Failure> {
     if arguments.list {
         return block_on(backup::list(&source, arguments)).map(|()| ExitCode::SUCCESS);
     }
+    if arguments.verify {
+        return block_on(verify::verify(&source, arguments)).map(|()| ExitCode::SUCCESS);
+    }
     arguments.connection.run("restore", async |client| {
         let target = target(&client, arguments).await?;
-        let backup = Backup::choose(&source, arguments, &target.cluster_id).await?;
+        let backup = Backup::choose(&source, arguments, Some(&target.cluster_id)).await?;
         if !backup.image.acls.is_empty() && !target.enforces_acls() && !arguments.into_open_cluster {
             return Err(Failure::Said(format!(
                 "ACLs protect the records of this backup, but the cluster enforces none, so all its clients could read \

@@ -8,15 +8,18 @@ use raftsman_metadata::{
     TopicImage, TopicSource,
 };
 use raftsman_settings::{ConfigKey, InvalidConfig, TopicConfig, topic};
+use raftsman_tiering::is_incomplete;
 use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 use ring::digest::{SHA256, digest};
 
 /// The settings that decide which records stay. A topic keeps their values even if it had them from
 /// the old cluster's defaults.
-const KEPT: [&ConfigKey; 4] = [
+const KEPT: [&ConfigKey; 6] = [
     topic::CLEANUP_POLICY.key(),
     topic::RETENTION_MS.key(),
     topic::RETENTION_BYTES.key(),
+    topic::DELETE_RETENTION_MS.key(),
+    topic::MIN_COMPACTION_LAG_MS.key(),
     topic::MIN_INSYNC_REPLICAS.key(),
 ];
 
@@ -27,6 +30,7 @@ pub(super) struct Plan {
     pub partitions: Vec<RestoredPartition>,
     pub configs: BTreeMap<String, String>,
     next_producer_id: i64,
+    is_complete: bool,
 }
 
 impl Plan {
@@ -61,14 +65,18 @@ impl Plan {
             partitions: partitions.collect(),
             configs,
             next_producer_id: image.next_producer_id,
+            is_complete: image.remote_logs_of(old.id).filter(|(_, log)| !is_incomplete(log)).count()
+                == old.partitions.len(),
         })
     }
 
     /// The ids that the topic may get, the same in every run. A later one is taken if the topic was
-    /// restored before and deleted again. A restore as of another time is another topic.
+    /// restored before and deleted again. A restore as of another time is another topic. So is one from
+    /// an incomplete copy, which a later run must not report as restored.
     pub(super) fn ids(&self, cluster_id: &str, as_of: Option<i64>) -> impl Iterator<Item = TopicId> {
         const MOST: usize = 32;
-        let stem = format!("{cluster_id}/{}/{}/{}", self.old_id, self.name, as_of.unwrap_or(-1));
+        let suffix = if self.is_complete { "" } else { "/incomplete" };
+        let stem = format!("{cluster_id}/{}/{}/{}{suffix}", self.old_id, self.name, as_of.unwrap_or(-1));
         (0..MOST).map(move |attempt| {
             let hash = digest(&SHA256, format!("{stem}/{attempt}").as_bytes());
             TopicId(Uuid::from_random(std::array::from_fn(|index| hash.as_ref()[index])))
@@ -127,13 +135,15 @@ fn settings(
 }
 
 /// In the order of [`KEPT`].
-fn kept_values(config: &TopicConfig) -> [String; 4] {
+fn kept_values(config: &TopicConfig) -> [String; 6] {
     let words = [("compact", config.cleanup_policy.compact), ("delete", config.cleanup_policy.delete)];
     let policy = Vec::from_iter(words.into_iter().filter_map(|(word, has_it)| has_it.then_some(word))).join(",");
     [
         policy,
         config.retention_ms.to_string(),
         config.retention_bytes.to_string(),
+        config.delete_retention_ms.to_string(),
+        config.min_compaction_lag_ms.to_string(),
         config.min_insync_replicas.to_string(),
     ]
 }

@@ -8,7 +8,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use raftsman_client::{Metadata, ReadRequest};
 use raftsman_metadata::RemoteLog;
 use raftsman_schemas::registry::TOPIC as SCHEMAS;
-use raftsman_tiering::{Bucket, BucketError, Folder, StoredLog};
+use raftsman_tiering::{Bucket, BucketError, Destination, Folder, Piece};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, TopicPartition, is_internal_topic};
 use tokio::sync::Semaphore;
 
@@ -19,7 +19,7 @@ use crate::kafka::describe_unserved;
 use crate::output::{count, say};
 
 /// Objects that are copied at a time. Each takes up to 32 MiB of memory.
-const TRANSFERS: usize = 8;
+pub(super) const TRANSFERS: usize = 8;
 const TOPICS_AT_ONCE: usize = 8;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -105,6 +105,9 @@ async fn restore_topic(
     progress: &Progress,
 ) -> Result<(), Failure> {
     let (name, brokers) = (&plan.name, restore.target.brokers);
+    if let Err(why) = restore.backup.check_complete(plan.old_id) {
+        restore.problem(format_args!("{name}: {why}"));
+    }
     if existing.topics.contains_key(name.as_str()) {
         progress.add(plan.bytes());
         wait_until_served(restore, plan).await?;
@@ -113,15 +116,15 @@ async fn restore_topic(
     }
     let topic_id = free_id(restore, plan).await?;
     say!("{name}: copying to {}/", Folder::path_of_topic(&restore.target.cluster_id, topic_id));
-    copy(restore, plan, topic_id, progress).await?;
+    let aborted = copy(restore, plan, topic_id, progress).await?;
     restore.client.create_topic(&plan.request(topic_id, brokers), false).await?;
     wait_until_served(restore, plan).await?;
     let mut notes = String::new();
     if brokers < plan.old_replicas {
         notes += &format!("; {} in place of {}", count(brokers, "replica"), plan.old_replicas);
     }
-    if let missing @ 1.. = plan.partitions.len() - plan.logs().count() {
-        notes += &format!("; the backup has no copy of {} yet", count(missing, "partition"));
+    if aborted > 0 {
+        notes += &format!("; aborted {} that had not ended within the backup", count(aborted, "transaction"));
     }
     say!("{name}: {} with {} bytes{notes}", count(plan.partitions.len(), "partition"), plan.bytes());
     Ok(())
@@ -141,45 +144,27 @@ async fn free_id(restore: &Restore<'_>, plan: &Plan) -> Result<TopicId, Failure>
     Err(Failure::Said("it was restored and deleted too often lately: choose another name with --as".to_owned()))
 }
 
-async fn copy(restore: &Restore<'_>, plan: &Plan, topic_id: TopicId, progress: &Progress) -> Result<(), Failure> {
+/// Verifies and copies the objects. Returns the number of unfinished transactions.
+async fn copy(restore: &Restore<'_>, plan: &Plan, topic_id: TopicId, progress: &Progress) -> Result<usize, Failure> {
     let Restore { backup, target, .. } = restore;
-    // Objects never change and are never seen in part, so one that is there is complete.
     let present = &BTreeSet::from_iter(target.bucket.list(&Folder::path_of_topic(&target.cluster_id, topic_id)).await?);
-    let copy_log = |(partition, log): (i32, &RemoteLog)| {
-        let from = Folder::new(&backup.cluster_id, TopicIdPartition { topic_id: plan.old_id, partition });
-        let to = Folder::new(&target.cluster_id, TopicIdPartition { topic_id, partition });
-        let log = log.clone();
-        async move {
-            let objects = StoredLog::open(backup.bucket, from.clone(), &log).await?.objects();
-            let copies = stream::iter(objects).map(|(name, bytes)| {
-                let (from, to) = (from.key(&name), to.key(&name));
-                async move {
-                    if !present.contains(&to) {
-                        let _turn = progress.transfers.acquire().await;
-                        copy_object(restore, from, &to, bytes).await?;
-                    }
-                    progress.add(bytes);
-                    Ok::<(), BucketError>(())
-                }
-            });
-            copies.buffer_unordered(TRANSFERS).try_collect::<()>().await
-        }
+    let turn = async |piece: &Piece| {
+        let turn = progress.transfers.acquire().await;
+        progress.add(piece.bytes);
+        turn
     };
-    match stream::iter(plan.logs()).map(copy_log).buffer_unordered(TRANSFERS).try_collect::<()>().await {
+    let copy_log = async |partition: i32, log: &RemoteLog| {
+        let folder = Folder::new(&target.cluster_id, TopicIdPartition { topic_id, partition });
+        let stored = backup.open(TopicIdPartition { topic_id: plan.old_id, partition }, log).await?;
+        stored.verify(Some(&Destination { bucket: &target.bucket, folder, present }), &turn).await
+    };
+    let copies = stream::iter(plan.logs()).map(|(partition, log)| copy_log(partition, log));
+    match copies.buffer_unordered(TRANSFERS).try_concat().await {
         Err(error @ BucketError::NotFound(_)) => Err(Failure::Said(format!(
             "{error}: a backup lasts for remote.delete.delay.ms while its cluster runs; take a newer one"
         ))),
-        copied => Ok(copied?),
+        copied => Ok(copied?.len()),
     }
-}
-
-/// `bytes` is 0 if the size is not known.
-async fn copy_object(restore: &Restore<'_>, from: String, to: &str, bytes: u64) -> Result<(), BucketError> {
-    let object = restore.backup.bucket.get(&from, None).await?;
-    if (object.len() as u64) < bytes {
-        return Err(BucketError::Damaged { key: from, reason: "it is cut off".to_owned() });
-    }
-    restore.target.bucket.put(to, vec![object]).await
 }
 
 /// Also reads the first batch of one partition, which shows that brokers find the copied objects.

@@ -108,7 +108,7 @@ impl Partition {
             return None;
         }
         let state = self.state.lock();
-        if state.availability != Availability::Online || state.is_copied {
+        if state.availability != Availability::Online || state.is_copied || state.remote.pauses_compaction {
             return None;
         }
         match state.log.compaction_due(state.high_watermark, self.core.wall_time()) {

@@ -140,6 +140,9 @@ impl Partition {
         if read.fetch_offset > end {
             return Err(self.final_error(leader, FetchError::OffsetOutOfRange { start, end }));
         }
+        if state.awaits_recovery(read.fetch_offset) {
+            return Err(FetchError::Bucket);
+        }
         if read.fetch_offset < start {
             return Err(FetchError::OffsetOutOfRange { start, end });
         }

@@ -12,22 +12,29 @@ const FOLDERS_AT_ONCE: usize = 100;
 const OBJECTS_AT_ONCE: usize = 1000;
 
 impl ReplicaManager {
-    /// Empties abandoned folders whose delay is over, if this is the live broker with the lowest id.
-    /// Returns the topics whose folders are empty now. A failure is logged and ends the call.
+    /// Empties abandoned folders whose delay is over and that no backup needs, if this is the live
+    /// broker with the lowest id. Returns the topics whose folders are empty now.
+    /// A failure is logged and ends the call.
     pub async fn empty_abandoned_folders(&self) -> Vec<TopicId> {
         let core = &self.inner.core;
         let Some(image) = core.deletion_permit() else { return Vec::new() };
         let is_in_charge = image.brokers.keys().find(|id| image.is_active(**id)) == Some(&core.me());
-        let (Some(remote), Some(cluster_id), true) = (&core.config.remote, &image.cluster_id, is_in_charge) else {
+        let (Some(remote), Some(cluster_id), true) = (&core.remote, &image.cluster_id, is_in_charge) else {
             return Vec::new();
         };
-        let delay_ms = i64::try_from(remote.delete_delay.as_millis()).unwrap_or(i64::MAX);
+        let delay_ms = i64::try_from(remote.config.delete_delay.as_millis()).unwrap_or(i64::MAX);
         let until = core.wall_time().0.saturating_sub(delay_ms);
         let due = image.abandoned_folders.iter().filter(|(_, deleted_at)| deleted_at.0 <= until);
-        let due: Vec<TopicId> = due.map(|(topic_id, _)| *topic_id).take(FOLDERS_AT_ONCE).collect();
-        let mut emptied = Vec::new();
+        let due: Vec<TopicId> = due.map(|(topic_id, _)| *topic_id).collect();
+        let (mut emptied, since) = (Vec::new(), remote.abandoned_since(&image));
         for topic_id in due {
-            match empty(&*remote.bucket, &Folder::path_of_topic(cluster_id, topic_id)).await {
+            let outcome = match remote.listed_backups(core).await {
+                Ok(_) if emptied.len() == FOLDERS_AT_ONCE => break,
+                Ok(backups) if backups.may_need(since[&topic_id]) => continue,
+                Ok(_) => empty(&*remote.config.bucket, &Folder::path_of_topic(cluster_id, topic_id)).await,
+                Err(error) => Err(error),
+            };
+            match outcome {
                 Ok(objects) => tracing::info!(%topic_id, objects, "removed a deleted topic from the bucket"),
                 Err(error) => {
                     tracing::warn!(%topic_id, "a deleted topic stays in the bucket until the next try: {error}");

@@ -5,5 +5,4 @@ mod schedule;
 mod snapshot;
 pub(crate) mod upload;
 
-pub use schedule::last_of_earlier_lives;
-pub use snapshot::{Snapshot, SnapshotName};
+pub use snapshot::Snapshot;

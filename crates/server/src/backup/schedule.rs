@@ -1,8 +1,9 @@
 //! When snapshots are taken and deleted.
 
-use raftsman_types::WallTime;
+use std::collections::BTreeMap;
 
-use super::SnapshotName;
+use raftsman_tiering::SnapshotName;
+use raftsman_types::WallTime;
 
 /// Leaders begin to copy at each multiple of the interval, and the metadata does not say when all
 /// are done. So the metadata is looked at after these parts of the interval.
@@ -21,19 +22,32 @@ pub(super) fn is_due(last: Option<SnapshotName>, next: SnapshotName, interval_ms
     last.is_none_or(|last| interval_of(last) != interval_of(next) || last.version != next.version)
 }
 
-/// The snapshots after which the metadata's version fell: the cluster was lost, and formed again with
-/// the same id. `names` are ordered by time.
-pub fn last_of_earlier_lives(names: &[SnapshotName]) -> impl Iterator<Item = SnapshotName> + '_ {
-    names.windows(2).filter(|pair| pair[1].version < pair[0].version).map(|pair| pair[0])
+/// The ages of the listed snapshots. Only the first listing uses the wall clock, so that a later
+/// jump of the clock neither expires snapshots nor preserves them.
+#[derive(Debug, Default)]
+pub(super) struct SnapshotAges {
+    ages_ms: Option<BTreeMap<SnapshotName, i64>>,
 }
 
-/// The snapshots whose objects may be gone. The newest stays. So does the last of an earlier life,
-/// whose objects nobody deletes, and its successor, by which it is recognized.
-pub(super) fn expired(names: &[SnapshotName], now: WallTime, delay_ms: i64) -> Vec<SnapshotName> {
-    let begins_life = |index: usize| index > 0 && names[index].version < names[index - 1].version;
-    let older = 0..names.len().saturating_sub(1);
-    let unneeded = older.filter(|index| !begins_life(*index) && !begins_life(index + 1)).map(|index| names[index]);
-    unneeded.filter(|name| now.0.saturating_sub(name.taken_at.0) > delay_ms).collect()
+impl SnapshotAges {
+    /// `elapsed_ms` is the monotonic time since the previous call.
+    pub fn update(&mut self, names: &[SnapshotName], now: WallTime, elapsed_ms: i64) {
+        let age = |name: &SnapshotName| match &self.ages_ms {
+            Some(known) => known.get(name).map_or(0, |age| age.saturating_add(elapsed_ms)),
+            None => now.0.saturating_sub(name.taken_at.0).max(0),
+        };
+        self.ages_ms = Some(names.iter().map(|name| (*name, age(name))).collect());
+    }
+
+    pub fn youngest_ms(&self) -> Option<i64> {
+        self.ages_ms.as_ref()?.values().min().copied()
+    }
+
+    /// The expired snapshots of a generation. Its newest snapshot never expires.
+    pub fn expired(&self, generation: u32, delay_ms: i64) -> Vec<SnapshotName> {
+        let older = self.ages_ms.iter().flatten().rev().filter(|(name, _)| name.generation == generation).skip(1);
+        older.skip_while(|(_, age)| **age <= delay_ms).map(|(name, _)| *name).collect()
+    }
 }
 
 #[cfg(test)]
@@ -41,7 +55,7 @@ mod tests {
     use super::*;
 
     fn name(ms: i64, version: u64) -> SnapshotName {
-        SnapshotName { taken_at: WallTime(ms), version }
+        SnapshotName { taken_at: WallTime(ms), version, generation: 0, is_legacy: false }
     }
 
     #[test]
@@ -56,14 +70,17 @@ mod tests {
     }
 
     #[test]
-    fn old_snapshots_go_but_not_the_newest_nor_the_last_of_a_lost_cluster() {
-        let times = |names: &[SnapshotName], now| {
-            expired(names, WallTime(now), 100).iter().map(|name| name.taken_at.0).collect::<Vec<_>>()
-        };
-        let one_life = [name(10, 5), name(20, 5), name(30, 7)];
-        assert_eq!((times(&one_life, 115), times(&one_life, 999), times(&[], 999)), (vec![10], vec![10, 20], vec![]));
-        let two_lives = [name(10, 5), name(20, 9), name(30, 2), name(40, 12), name(50, 13)];
-        assert_eq!(times(&two_lives, 999), [10, 40]);
-        assert_eq!(Vec::from_iter(last_of_earlier_lives(&two_lives)), [name(20, 9)]);
+    fn snapshots_expire_by_elapsed_time_except_the_newest_of_a_generation() {
+        let mut ages = SnapshotAges::default();
+        // The clock was ahead at version 2.
+        let names =
+            [name(10, 1), name(9000, 2), name(30, 3), name(40, 4), SnapshotName { generation: 1, ..name(50, 1) }];
+        for (now, elapsed_ms, expired) in
+            [(115, 0, &[1][..]), (9999, 5, &[1]), (0, 20, &[3, 2, 1]), (0, 999, &[3, 2, 1])]
+        {
+            ages.update(&names, WallTime(now), elapsed_ms);
+            assert_eq!(Vec::from_iter(ages.expired(0, 100).iter().map(|name| name.version)), expired);
+            assert_eq!(ages.expired(1, 100), []);
+        }
     }
 }

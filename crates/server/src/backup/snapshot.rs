@@ -1,5 +1,5 @@
-//! A snapshot is the object `<cluster id>/backups/<time>-<metadata version>.snapshot`: four bytes
-//! that name the format, a CRC-32C of the rest, and a `Batch` of `proto/metadata.proto`.
+//! A snapshot consists of four bytes that name the format, a CRC-32C of the rest, and a `Batch` of
+//! `proto/metadata.proto`. [`SnapshotName`] has its key.
 
 use std::sync::Arc;
 
@@ -10,39 +10,10 @@ use raftsman_metadata::{
 use raftsman_records::crc32c;
 use raftsman_rpc::metadata::Batch;
 use raftsman_settings::{ConfigKey, TopicConfig};
-use raftsman_tiering::{Bucket, BucketError};
-use raftsman_types::{BrokerId, ScramCredential, WallTime};
+use raftsman_tiering::{Bucket, BucketError, SnapshotName};
+use raftsman_types::{BrokerId, ScramCredential};
 
 const FORMAT: [u8; 4] = *b"RSB1";
-
-/// Ordered by time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct SnapshotName {
-    pub taken_at: WallTime,
-    pub version: u64,
-}
-
-impl SnapshotName {
-    /// The snapshots of a cluster, oldest first.
-    ///
-    /// # Errors
-    /// The bucket's.
-    pub async fn list(bucket: &dyn Bucket, cluster_id: &str) -> Result<Vec<SnapshotName>, BucketError> {
-        let keys = bucket.list(&format!("{cluster_id}/backups")).await?;
-        let parse = |key: &String| {
-            let (ms, version) = key.rsplit('/').next()?.strip_suffix(".snapshot")?.split_once('-')?;
-            let name = SnapshotName { taken_at: WallTime(ms.parse().ok()?), version: version.parse().ok()? };
-            (name.key(cluster_id) == *key).then_some(name)
-        };
-        let mut names: Vec<SnapshotName> = keys.iter().filter_map(parse).collect();
-        names.sort_unstable();
-        Ok(names)
-    }
-
-    pub(super) fn key(self, cluster_id: &str) -> String {
-        format!("{cluster_id}/backups/{:013}-{}.snapshot", self.taken_at.0, self.version)
-    }
-}
 
 /// A cluster's metadata without its secrets.
 #[derive(Debug)]

@@ -1,45 +1,57 @@
+use std::error::Error;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
-use raftsman_broker::BrokerHandle;
 use raftsman_broker::config::RemoteConfig;
-use raftsman_metadata::{MetadataImage, features};
+use raftsman_broker::{BrokerHandle, metadata_is_current};
+use raftsman_metadata::{BrokerRegistration, MetadataImage, features};
+use raftsman_tiering::{BucketError, SnapshotName};
 use raftsman_types::WallTime;
 
-use super::{SnapshotName, schedule, snapshot};
+use super::schedule::{self, SnapshotAges};
+use super::{Snapshot, snapshot};
 
-/// Takes the snapshots while this is the live broker with the lowest id. Meanwhile `last_ms` has
-/// the time of the last one, or that at which the broker took over; otherwise it is 0.
+struct Uploader<'a> {
+    broker: &'a BrokerHandle,
+    remote: &'a RemoteConfig,
+    interval_ms: i64,
+    started_at: Instant,
+    listed_at: Instant,
+    ages: SnapshotAges,
+    generation: Option<u32>,
+    /// The last snapshot that this process has uploaded.
+    last: Option<SnapshotName>,
+}
+
+/// Takes and expires snapshots. On the live broker with the lowest id, `last_ms` has the time of its
+/// last snapshot, or that at which it took over; on the others it is 0.
 pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
     let Some(remote) = &broker.state().config.remote else { return };
-    let Some(interval_ms) = remote.backup_interval.map(millis) else { return };
-    let (mut last, mut is_failing) = (None, false);
+    let Some(interval_ms) = remote.backup_interval.map(millis) else { return warn_of_backups(broker, remote).await };
+    let (started_at, ages) = (Instant::now(), SnapshotAges::default());
+    let mut uploader =
+        Uploader { broker, remote, interval_ms, started_at, listed_at: started_at, ages, generation: None, last: None };
+    let mut is_failing = false;
     loop {
         let began = now();
         let pause = schedule::next_look(began, interval_ms).0.abs_diff(began.0);
         tokio::time::sleep(Duration::from_millis(pause)).await;
         let (image, health) = (broker.state().metadata.load(), broker.health());
-        let lowest = image.brokers.keys().find(|id| image.is_active(**id));
-        if lowest != Some(&health.node_id) {
+        let rank = image.brokers.keys().filter(|id| image.is_active(**id)).position(|id| *id == health.node_id);
+        if rank != Some(0) {
             last_ms.store(0, Ordering::Relaxed);
-            continue;
+        } else if last_ms.load(Ordering::Relaxed) == 0 {
+            last_ms.store(now().0, Ordering::Relaxed);
         }
-        let name = SnapshotName { taken_at: now(), version: image.version };
-        if last_ms.load(Ordering::Relaxed) == 0 {
-            last_ms.store(name.taken_at.0, Ordering::Relaxed);
+        // An image without this process's registration is from before its start.
+        let own = image.brokers.get(&health.node_id).filter(|own| own.broker_epoch == health.broker_epoch);
+        let (Some(rank), Some(own), true) = (rank, own, health.in_contact) else { continue };
+        let before = uploader.last;
+        let outcome = uploader.run(&image, own, rank).await;
+        if rank == 0 && uploader.last != before {
+            last_ms.store(now().0, Ordering::Relaxed);
         }
-        // Without contact, the metadata may be older than another broker's snapshot.
-        if !health.in_contact || !schedule::is_due(last, name, interval_ms) {
-            continue;
-        }
-        let outcome = async {
-            let cluster_id = upload(broker, remote, image, name).await?;
-            last = Some(name);
-            last_ms.store(name.taken_at.0, Ordering::Relaxed);
-            delete_expired(remote, &cluster_id).await
-        };
-        let outcome = outcome.await;
         match (&outcome, is_failing) {
             (Err(error), false) => tracing::error!("backups of the metadata fail, and are tried again: {error}"),
             (Ok(()), true) => tracing::info!("backups of the metadata succeed again"),
@@ -49,30 +61,87 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
     }
 }
 
-/// Returns the cluster's id.
-async fn upload(
-    broker: &BrokerHandle,
-    remote: &RemoteConfig,
-    image: Arc<MetadataImage>,
-    name: SnapshotName,
-) -> Result<Arc<str>, String> {
-    if !features::has_remote_logs(&image) {
-        let feature = features::RAFTSMAN_METADATA_VERSION;
-        return Err(format!("upgrade all nodes, then run kafka-features upgrade --feature {feature}=2"));
+impl Uploader<'_> {
+    /// `rank` is the number of live brokers with a lower id.
+    async fn run(
+        &mut self,
+        image: &Arc<MetadataImage>,
+        own: &BrokerRegistration,
+        rank: usize,
+    ) -> Result<(), Box<dyn Error + Send + Sync>> {
+        if !features::has_remote_logs(image) {
+            let feature = features::RAFTSMAN_METADATA_VERSION;
+            return Err(format!("upgrade all nodes, then run kafka-features upgrade --feature {feature}=2").into());
+        }
+        let (bucket, taken_at) = (&*self.remote.bucket, now());
+        let cluster_id = image.cluster_id.as_deref().ok_or("the cluster has no id yet")?;
+        let names = SnapshotName::list(bucket, cluster_id).await?;
+        self.ages.update(&names, now(), millis(std::mem::replace(&mut self.listed_at, Instant::now()).elapsed()));
+        // Other brokers step in one after the other when snapshots stop appearing.
+        let idle_ms = self.ages.youngest_ms().unwrap_or(i64::MAX).min(millis(self.started_at.elapsed()));
+        if rank > 0 && idle_ms / self.interval_ms <= rank as i64 {
+            return Ok(());
+        }
+        let generation = match (self.generation, names.last()) {
+            (_, None) => 0,
+            (Some(known), Some(newest)) if known >= newest.generation => known,
+            (_, Some(newest)) => newest.generation + u32::from(!self.continues(cluster_id, *newest, own).await?),
+        };
+        self.generation = Some(generation);
+        // Deleting comes first, because it makes room in a full bucket.
+        let expired = self.ages.expired(generation, millis(self.remote.delete_delay));
+        let deleted = bucket.delete(expired.iter().rev().map(|name| name.key(cluster_id)).collect()).await;
+        let name = SnapshotName { generation, version: image.version, taken_at, is_legacy: false };
+        let is_behind =
+            names.last().is_some_and(|newest| (newest.generation, newest.version) > (generation, name.version));
+        if !is_behind && schedule::is_due(self.last, name, self.interval_ms) {
+            let (image, config) = (Arc::clone(image), self.broker.state().config.clone());
+            let bytes = tokio::task::spawn_blocking(move || snapshot::encode(&image, &config.raw)).await?;
+            bucket.put(&name.key(cluster_id), vec![bytes]).await?;
+            self.last = Some(name);
+        }
+        Ok(deleted?)
     }
-    let cluster_id = image.cluster_id.clone().ok_or("the cluster has no id yet")?;
-    let config = broker.state().config.clone();
-    let bytes = tokio::task::spawn_blocking(move || snapshot::encode(&image, &config.raw)).await;
-    let bytes = bytes.map_err(|error| error.to_string())?;
-    remote.bucket.put(&name.key(&cluster_id), vec![bytes]).await.map_err(|error| error.to_string())?;
-    Ok(cluster_id)
+
+    /// Whether this broker's metadata belongs to the generation of a snapshot. In one metadata log,
+    /// every version from this broker's registration on contains that registration.
+    async fn continues(
+        &self,
+        cluster_id: &str,
+        name: SnapshotName,
+        own: &BrokerRegistration,
+    ) -> Result<bool, BucketError> {
+        // An inferred generation would change when its first snapshots expire.
+        if name.is_legacy && name.generation > 0 {
+            return Ok(false);
+        }
+        if name.version < own.broker_epoch.0.unsigned_abs() {
+            return Ok(true);
+        }
+        match Snapshot::load(&*self.remote.bucket, cluster_id, name).await {
+            Ok(Snapshot { image, .. }) => {
+                Ok(image.broker(own.id).is_some_and(|then| then.incarnation == own.incarnation))
+            }
+            Err(error @ BucketError::Damaged { .. }) => {
+                tracing::warn!("the newest backup cannot be restored: {error}");
+                Ok(name.version <= self.broker.health().metadata_version)
+            }
+            Err(error) => Err(error),
+        }
+    }
 }
 
-async fn delete_expired(remote: &RemoteConfig, cluster_id: &str) -> Result<(), String> {
-    let names = SnapshotName::list(&*remote.bucket, cluster_id).await.map_err(|error| error.to_string())?;
-    let expired = schedule::expired(&names, now(), millis(remote.delete_delay));
-    let keys = expired.into_iter().map(|name| name.key(cluster_id)).collect();
-    remote.bucket.delete(keys).await.map_err(|error| error.to_string())
+async fn warn_of_backups(broker: &BrokerHandle, remote: &RemoteConfig) {
+    let is_current = metadata_is_current(broker.state()).wait_for(|is_current| *is_current).await.is_ok();
+    let Some(cluster_id) = broker.state().metadata.load().cluster_id.clone().filter(|_| is_current) else { return };
+    match SnapshotName::list(&*remote.bucket, &cluster_id).await {
+        Ok(names) if names.is_empty() => {}
+        Ok(_) => tracing::warn!(
+            "the bucket has backups, but backup.interval.ms is not set on this broker. Expired objects are kept while a \
+             backup may need them: set it on all brokers, or remove {cluster_id}/backups/ from the bucket"
+        ),
+        Err(error) => tracing::warn!("cannot check whether the bucket has backups: {error}"),
+    }
 }
 
 fn now() -> WallTime {

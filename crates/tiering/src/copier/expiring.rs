@@ -4,6 +4,7 @@
 use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogUse};
 use raftsman_types::Offset;
 
+use super::deleting::Expired;
 use super::{CopyError, Leader, Round};
 use crate::object::load_page;
 use crate::policy::{Retention, Span};
@@ -46,6 +47,15 @@ impl<L: Leader> Round<'_, L> {
                 break;
             }
         }
-        self.commit_manifest(manifest, RemoteLog { start, ..self.log.clone() }).await
+        let committed = self.commit_manifest(manifest, RemoteLog { start, ..self.log.clone() }).await;
+        // A full bucket refuses the manifest. The committed start alone then releases the pieces.
+        if matches!(committed, Err(CopyError::Bucket(_))) {
+            if start > self.log.start {
+                self.commit(RemoteLog { start, ..self.log.clone() }).await?;
+            }
+            let (at, unused_since) = (self.leader.now(), self.leader.metadata_version());
+            self.copier.expired.get_or_insert(Expired { below: start, at, unused_since });
+        }
+        committed
     }
 }

@@ -2,7 +2,7 @@ use bytes::Bytes;
 use raftsman_metadata::{RemoteLog, RemoteLogChange};
 use raftsman_types::{Offset, WallTime};
 
-use crate::{Aborted, Bucket, BucketError, Policy, Span};
+use crate::{Aborted, Bucket, BucketError, ListedBackups, Policy, Span};
 
 /// A replica that leads in one epoch, as its [`Copier`](crate::Copier) uses it. Once that epoch is
 /// over for the replica, its futures fail with [`CopyError::Superseded`].
@@ -22,6 +22,15 @@ pub trait Leader: Sync {
 
     fn local_log(&self) -> impl Future<Output = Result<LocalLog, CopyError>> + Send;
 
+    /// At least the version of the metadata from which the replica has its remote log.
+    fn metadata_version(&self) -> u64;
+
+    /// The result may be cached: newer backups protect no more than older ones.
+    fn backups(&self) -> impl Future<Output = Result<ListedBackups, CopyError>> + Send;
+
+    /// While paused, no compaction of this replica begins. The pause ends with the leader epoch.
+    fn pause_compaction(&self, is_paused: bool);
+
     /// Reads the batches of one piece, from the one with `from` on. None reaches beyond `upto`,
     /// which is at most the last stable offset.
     fn read(&self, from: Offset, upto: Offset) -> impl Future<Output = Result<Batches, CopyError>> + Send;
@@ -35,8 +44,8 @@ pub trait Leader: Sync {
 
     fn append_downloaded(&self, batches: Bytes) -> impl Future<Output = Result<(), CopyError>> + Send;
 
-    /// Aborts these transactions, commits all others that are open, and flushes the log.
-    fn end_download(&self, aborted: Vec<Aborted>) -> impl Future<Output = Result<(), CopyError>> + Send;
+    /// Aborts all open transactions and flushes the log.
+    fn end_download(&self) -> impl Future<Output = Result<(), CopyError>> + Send;
 }
 
 /// The state of a replica at one moment.
@@ -45,6 +54,7 @@ pub struct LocalLog {
     pub policy: Policy,
     pub remote: Option<RemoteLog>,
     pub start: Offset,
+    pub end: Offset,
     pub high_watermark: Offset,
     pub last_stable_offset: Offset,
     pub bytes: u64,
@@ -52,8 +62,10 @@ pub struct LocalLog {
     pub uncopied: Vec<Span>,
     /// False if the remote log has records that this log has lost or replaced.
     pub continues_remote: bool,
-    /// Compaction has not touched the records from this offset on.
+    /// The end of this replica's last complete compaction.
     pub compacted_upto: Offset,
+    /// Changes whenever compaction replaces segments.
+    pub swaps: u64,
 }
 
 #[derive(Debug, Default)]
@@ -71,6 +83,11 @@ pub enum CopyError {
     /// The local log cannot be read or written.
     #[error("{0}")]
     Local(String),
+    #[error(
+        "{0} has tiered records that are newer than the metadata: set remote.storage.enable=true on the topic to \
+         recover them, or remove that folder from the bucket"
+    )]
+    UnknownTieredRecords(String),
     /// The replica no longer leads, or its log has changed under the round. Nothing is wrong.
     #[error("the partition has changed meanwhile")]
     Superseded,

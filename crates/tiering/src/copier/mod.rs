@@ -2,24 +2,30 @@
 //! then one commit at the controller. A round may fail or be dropped at any point: the next one, on
 //! any broker, starts from what is committed.
 
+mod backup;
 mod copying;
 mod deleting;
 mod expiring;
 mod leader;
+mod recovery;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogUse};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
+pub use self::backup::is_incomplete;
+use self::backup::{INCOMPLETE, LastSwap, Replacement};
+use self::deleting::Expired;
 pub use self::leader::{Batches, CopyError, Leader, LocalLog};
 use crate::manifest::{Manifest, manifest_object, new_name};
 use crate::object::load_manifest;
-use crate::policy::{Span, millis};
+use crate::policy::Span;
 use crate::{BucketError, Folder, StoredLog};
 
-/// What the leader of one partition remembers between rounds, for one leader epoch. Its size does
-/// not depend on the log's.
+/// What the leader of one partition remembers between rounds, for one leader epoch. Its size depends
+/// on the log's only while a backup is being replaced.
 #[derive(Debug)]
 pub struct Copier {
     folder: Folder,
@@ -31,8 +37,17 @@ pub struct Copier {
     has_orphans_since: Option<WallTime>,
     /// The number of the last backup interval, counted from 1970, whose copy is complete.
     backed_up: Option<i64>,
-    /// A backup that takes several rounds: its interval and its end.
-    backup: Option<(i64, Offset)>,
+    /// A backup that takes several rounds: its interval and its offsets.
+    backup: Option<(i64, Range<Offset>)>,
+    replacement: Option<Replacement>,
+    last_swap: Option<LastSwap>,
+    expired: Option<Expired>,
+    /// The committed manifest, and the metadata version at which this copier first read it.
+    first_read: Option<(Option<Arc<str>>, u64)>,
+    /// The committed manifest, or an object that it lists, is lost or damaged.
+    is_damaged: bool,
+    /// Whether the folder has been searched for a manifest that is newer than the metadata.
+    has_searched: bool,
 }
 
 /// Enough of a manifest to tell that a round need not load it.
@@ -40,8 +55,10 @@ pub struct Copier {
 struct Digest {
     manifest: Option<Arc<str>>,
     oldest: Option<Span>,
-    /// When the oldest object that is not deleted yet was retired.
-    retired_ms: Option<i64>,
+    /// `at_ms` and `unused_since` of the oldest retired object that is not deleted yet.
+    retired: Option<(i64, u64)>,
+    compacted_upto: Offset,
+    was_compactable: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,11 +87,22 @@ impl Copier {
             has_orphans_since: Some(now),
             backed_up: None,
             backup: None,
+            replacement: None,
+            last_swap: None,
+            expired: None,
+            first_read: None,
+            is_damaged: false,
+            has_searched: false,
         }
     }
 
     pub fn leader_epoch(&self) -> LeaderEpoch {
         self.leader_epoch
+    }
+
+    /// Whether a gap between the remote and the local log is known to be unrecoverable.
+    pub fn has_searched(&self) -> bool {
+        self.has_searched
     }
 
     /// Expires, copies and deletes what is due.
@@ -83,30 +111,18 @@ impl Copier {
     /// [`CopyError`]. What was committed before stays.
     pub async fn round(&mut self, leader: &impl Leader) -> Result<Progress, CopyError> {
         let local = leader.local_log().await?;
-        let usage = if local.policy.is_tiered { RemoteLogUse::Tiered } else { RemoteLogUse::Backup };
-        let is_wanted = local.policy.is_tiered || local.policy.backup_interval.is_some();
-        let Some(log) = local.remote.clone() else {
-            if !is_wanted {
-                return Ok(Progress::Done);
-            }
-            // The metadata knows of a folder before it has objects, so that they go with the topic.
-            leader.commit(RemoteLogChange::Replace { based_on: 0, log: Some(empty_log(usage, local.start)) }).await?;
-            return Ok(Progress::More);
-        };
-        let mut round = Round { copier: self, leader, local, log, manifest: None };
-        let outcome = match round.log.usage {
-            RemoteLogUse::Restoring => round.download().await,
-            // The backup of a compacted log is replaced in one step.
-            RemoteLogUse::Backup if !round.local.continues_remote && !round.local.policy.is_compacted => {
-                round.start_over().await
-            }
-            current if current != usage => round.change_usage(usage).await,
-            _ if !is_wanted => round.dissolve().await,
-            _ => round.maintain().await,
-        };
-        if let Err(CopyError::Bucket(BucketError::NotFound(_) | BucketError::Damaged { .. })) = outcome {
-            round.abandon_manifest().await?;
+        self.observe_swaps(&local, leader);
+        let log = local.remote.clone().unwrap_or_else(|| empty_log(RemoteLogUse::Backup, 0));
+        let outcome = Round { copier: self, leader, local, log, manifest: None }.run().await;
+        if outcome.is_err() {
+            self.backup = None;
         }
+        if let Err(CopyError::Bucket(BucketError::NotFound(_) | BucketError::Damaged { .. })) = outcome
+            && !self.is_damaged
+        {
+            (self.is_damaged, self.has_searched, self.backed_up) = (true, false, None);
+        }
+        leader.pause_compaction(self.replacement.is_some() && outcome.is_ok());
         outcome
     }
 }
@@ -116,28 +132,61 @@ fn empty_log(usage: RemoteLogUse, start: Offset) -> RemoteLog {
 }
 
 impl<L: Leader> Round<'_, L> {
-    /// A step that fails does not keep the later ones from running: a bucket that is full has to
-    /// be deleted from.
-    async fn maintain(&mut self) -> Result<Progress, CopyError> {
-        if self.log.usage == RemoteLogUse::Tiered && self.expire_without_bucket().await? {
-            return Ok(Progress::More);
+    async fn run(&mut self) -> Result<Progress, CopyError> {
+        use RemoteLogUse::{Backup, Restoring, Tiered};
+        let has_backups = self.local.policy.backup_interval.is_some();
+        let usage = if self.local.policy.is_tiered { Tiered } else { Backup };
+        let is_wanted = usage == Tiered || has_backups;
+        if (!is_wanted || self.log.usage != Backup) && self.copier.replacement.take().is_some() {
+            self.copier.has_orphans_since.get_or_insert(self.leader.now());
         }
-        let changed = match self.log.usage {
-            RemoteLogUse::Tiered => self.expire_and_copy().await,
-            _ => self.back_up().await,
+        match (self.log.usage, usage) {
+            _ if self.local.remote.is_none() && !is_wanted => return Ok(Progress::Done),
+            (Restoring, _) => return self.download().await,
+            (Tiered, Backup) => return self.change_usage(Backup).await,
+            (Tiered, _) if self.expire_without_bucket().await? => return Ok(Progress::More),
+            _ if self.recover().await? => return Ok(Progress::More),
+            _ if self.local.remote.is_none() => return self.create(usage).await,
+            _ => {}
+        }
+        let changed = match (self.log.usage, usage) {
+            (Tiered, _) if self.copier.is_damaged && self.log.start >= self.log.end => self.clear(self.log.start).await,
+            (Tiered, _) => self.expire_and_copy().await,
+            (_, Tiered) if self.needs_replacement().await? => self.replace().await,
+            (_, Tiered) => return self.change_usage(Tiered).await,
+            _ if has_backups => self.back_up().await,
+            // Other brokers may have `backup.interval.ms`, and listed backups must stay restorable.
+            _ if self.leader.backups().await?.oldest_version.is_some() => {
+                self.mark_incomplete().await.map(|()| Progress::Done)
+            }
+            _ if self.copier.is_damaged || self.digest().await?.oldest.is_some() => self.clear(self.local.start).await,
+            _ => return self.dissolve().await,
         };
-        if matches!(changed, Err(CopyError::Superseded)) {
-            return changed;
+        match changed {
+            Err(CopyError::Superseded) => return changed,
+            Err(_) if has_backups && self.log.start >= self.log.end => self.mark_incomplete().await?,
+            _ => {}
         }
+        // Also after a failure, because only deleting frees a full bucket.
         let deleted = self.delete_unused().await;
         changed.and_then(|progress| deleted.map(|()| progress))
+    }
+
+    /// The metadata knows of a folder before it has objects, so that they go with the topic.
+    async fn create(&mut self, usage: RemoteLogUse) -> Result<Progress, CopyError> {
+        let mut log = empty_log(usage, self.local.start);
+        if self.local.start < self.local.end {
+            log.max_timestamp = INCOMPLETE;
+        }
+        self.commit(log).await?;
+        Ok(Progress::More)
     }
 
     async fn expire_and_copy(&mut self) -> Result<Progress, CopyError> {
         let start = self.local.start.max(self.log.start);
         // While the bucket has no record, clients take the local start for the log's.
         self.expire_pieces(if self.log.start < self.log.end { self.log.start } else { start }).await?;
-        self.copy_tiered(start).await
+        self.copy_tiered().await
     }
 
     /// Records that clients could not read stay deleted, whichever way the usage changes.
@@ -147,40 +196,22 @@ impl<L: Leader> Round<'_, L> {
         Ok(Progress::More)
     }
 
-    /// Retires a backup of records that the log no longer has, as after an unclean election.
-    async fn start_over(&mut self) -> Result<Progress, CopyError> {
-        let mut manifest = self.take_manifest().await?;
-        manifest.retire_all(self.retirement_time());
-        let start = self.local.start;
-        self.commit_manifest(manifest, RemoteLog { start, end: start, ..self.log.clone() }).await?;
-        (self.copier.backed_up, self.copier.backup) = (None, None);
+    /// Retires all pieces, and leaves an empty remote log at this offset.
+    async fn clear(&mut self, start: Offset) -> Result<Progress, CopyError> {
+        if !self.copier.is_damaged {
+            // This step also works if the bucket is full.
+            self.expire_pieces(self.log.start).await?;
+        }
+        let manifest = self.retire_everything().await?;
+        let log = RemoteLog { start, end: start, max_timestamp: INCOMPLETE, ..self.log.clone() };
+        self.commit_manifest(manifest, log).await?;
         Ok(Progress::More)
-    }
-
-    /// Begins again without a manifest that is lost or damaged, unless clients may still ask for its
-    /// records. Its objects become orphans.
-    async fn abandon_manifest(&mut self) -> Result<(), CopyError> {
-        let RemoteLog { usage, start, end, .. } = self.log;
-        let start = match usage {
-            RemoteLogUse::Backup => self.local.start,
-            RemoteLogUse::Tiered if start >= end => start,
-            _ => return Ok(()),
-        };
-        self.commit(empty_log(usage, start)).await?;
-        // Earlier backups may name some of them.
-        let unused_at = self.leader.now().0.saturating_add(millis(self.local.policy.delete_delay));
-        (self.copier.has_orphans_since, self.copier.backed_up, self.copier.backup) =
-            (Some(WallTime(unused_at)), None, None);
-        Ok(())
     }
 
     /// Empties the folder of a partition that is neither tiered nor backed up any more.
     async fn dissolve(&mut self) -> Result<Progress, CopyError> {
-        if self.digest().await?.oldest.is_some() {
-            return self.start_over().await;
-        }
-        self.delete_retired().await?;
-        if self.digest().await?.retired_ms.is_none() {
+        self.delete_unused().await?;
+        if self.digest().await?.retired.is_none() {
             if self.log.manifest.is_some() {
                 self.commit(RemoteLog { manifest: None, ..self.log.clone() }).await?;
                 self.manifest = None;
@@ -194,14 +225,11 @@ impl<L: Leader> Round<'_, L> {
     async fn download(&mut self) -> Result<Progress, CopyError> {
         let stored = StoredLog::open(self.leader.bucket(), self.copier.folder.clone(), &self.log).await?;
         self.leader.begin_download(self.log.start).await?;
-        let mut aborted = Vec::new();
         for piece in stored.pieces() {
             let _turn = self.leader.turn().await?;
-            let content = stored.read(piece).await?;
-            self.leader.append_downloaded(content.batches).await?;
-            aborted.extend(content.aborted.into_iter().filter(|aborted| aborted.last_offset >= self.log.end));
+            self.leader.append_downloaded(stored.read(piece).await?.batches).await?;
         }
-        self.leader.end_download(aborted).await?;
+        self.leader.end_download().await?;
         self.commit(RemoteLog { usage: RemoteLogUse::Backup, ..self.log.clone() }).await?;
         Ok(Progress::Done)
     }
@@ -213,11 +241,19 @@ impl<L: Leader> Round<'_, L> {
 
     /// The committed manifest, for a change.
     async fn take_manifest(&mut self) -> Result<Manifest, CopyError> {
-        Ok(match (self.manifest.take(), &self.log.manifest) {
+        let mut manifest = match (self.manifest.take(), &self.log.manifest) {
             (Some(manifest), _) => manifest,
             (None, Some(name)) => load_manifest(self.leader.bucket(), self.key(&manifest_object(name))).await?,
             (None, None) => Manifest::default(),
-        })
+        };
+        self.copier.first_read.take_if(|(name, _)| *name != self.log.manifest);
+        let now = (self.log.manifest.clone(), self.leader.metadata_version());
+        let version = self.copier.first_read.get_or_insert(now).1;
+        // A higher version comes from another generation of the metadata.
+        for retired in manifest.retired.iter_mut().filter(|retired| !(1..=version).contains(&retired.unused_since)) {
+            retired.unused_since = version;
+        }
+        Ok(manifest)
     }
 
     async fn digest(&mut self) -> Result<&Digest, CopyError> {
@@ -226,9 +262,14 @@ impl<L: Leader> Round<'_, L> {
             None => {
                 let (name, deleted_through_ms) = (self.log.manifest.clone(), self.copier.deleted_through_ms);
                 let manifest = self.manifest().await?;
-                let retired = manifest.retired.iter().map(|retired| retired.at_ms);
-                let retired_ms = retired.filter(|at_ms| *at_ms > deleted_through_ms).min();
-                Digest { manifest: name, oldest: manifest.pieces.first().map(|piece| piece.span()), retired_ms }
+                let retired = manifest.retired.iter().map(|retired| (retired.at_ms, retired.unused_since));
+                Digest {
+                    manifest: name,
+                    oldest: manifest.pieces.first().map(|piece| piece.span()),
+                    retired: retired.filter(|(at_ms, _)| *at_ms > deleted_through_ms).min(),
+                    compacted_upto: manifest.compacted_upto,
+                    was_compactable: manifest.was_compactable,
+                }
             }
         };
         Ok(self.copier.digest.insert(digest))
@@ -236,6 +277,9 @@ impl<L: Leader> Round<'_, L> {
 
     /// Writes the successor of the committed manifest and commits it, with the offsets of `log`.
     async fn commit_manifest(&mut self, mut manifest: Manifest, log: RemoteLog) -> Result<(), CopyError> {
+        let is_tiered = log.usage == RemoteLogUse::Tiered;
+        (manifest.start, manifest.tiered_version) = (log.start, if is_tiered { self.log.version + 1 } else { 0 });
+        manifest.was_compactable |= self.local.policy.is_compacted;
         manifest.retired.retain(|retired| retired.at_ms > self.copier.deleted_through_ms);
         if let Some(previous) = &self.log.manifest {
             manifest.retire_manifest(previous, self.retirement_time());
@@ -248,18 +292,27 @@ impl<L: Leader> Round<'_, L> {
         }
         let name = self.new_name(log.end);
         self.put(&manifest_object(&name), vec![manifest.encode()]).await?;
-        let last_epoch = manifest.epochs.last().map_or(LeaderEpoch::NONE, |last| LeaderEpoch(last.epoch));
-        let (bytes, max_timestamp) = (manifest.bytes(), manifest.newest_ms());
-        self.commit(RemoteLog { last_epoch, bytes, max_timestamp, manifest: Some(name.into()), ..log }).await?;
+        let mut next = manifest.summary(&name, log.clone());
+        if !is_tiered {
+            next.max_timestamp = if is_incomplete(&log) { INCOMPLETE } else { next.max_timestamp.min(INCOMPLETE - 1) };
+        }
+        self.commit(next).await?;
+        (self.copier.is_damaged, self.copier.expired) = (false, None);
         self.manifest = Some(manifest);
         Ok(())
     }
 
     async fn commit(&mut self, log: RemoteLog) -> Result<(), CopyError> {
-        let (manifest, usage) = (log.manifest.clone(), log.usage);
+        let (manifest, usage, start) = (log.manifest.clone(), log.usage, log.start);
+        // The policy may have changed while the round waited for the bucket.
+        if (usage != self.log.usage || start > self.log.start)
+            && !self.leader.local_log().await?.policy.confirms(&self.local.policy)
+        {
+            return Err(self.failed(CopyError::Superseded));
+        }
         let change = RemoteLogChange::Replace { based_on: self.log.version, log: Some(log) };
         match self.leader.commit(change).await? {
-            Some(log) if log.manifest == manifest && log.usage == usage => {
+            Some(log) if log.manifest == manifest && log.usage == usage && log.start >= start => {
                 self.log = log;
                 Ok(())
             }

@@ -1,4 +1,4 @@
-use raftsman_tiering::{Bucket, BucketError, StoredLog};
+use raftsman_tiering::{Bucket, BucketError, Manifest, StoredLog};
 
 use crate::leader::{ListLeader, at_once, folder};
 
@@ -14,6 +14,7 @@ fn every_flipped_bit_and_every_cut_is_noticed() {
     let leader = one_piece();
     let read = || {
         let stored = at_once(StoredLog::open(&leader.bucket, folder(), &leader.remote()))?;
+        at_once(stored.verify(None, async |_| ()))?;
         at_once(stored.read(&stored.pieces()[0])).map(|content| content.batches.len())
     };
     for (key, object) in leader.bucket.objects() {
@@ -43,7 +44,13 @@ fn the_objects_keep_their_names_and_bytes() {
     let expected = [
         "00000000000000000000-1-1.meta 52534931f5aa29e70a09104918012d5db5602b",
         "00000000000000000001-1-2.manifest \
-         52534d3168e820cd0a1e0a1830303030303030303030303030303030303030302d312d31180120491200",
+         52534d311690c7470a1e0a1830303030303030303030303030303030303030302d312d311801204912002802",
     ];
     assert_eq!(objects, expected.map(|object| format!("cluster/AAAAAAAAAAAAAAAAAAAAAA/0/{object}")));
+}
+
+#[test]
+fn a_manifest_of_release_e4909e7_is_read() {
+    let stored = b"RSM1\x68\xe8\x20\xcd\x0a\x1e\x0a\x1800000000000000000000-1-1\x18\x01\x20\x49\x12\x00";
+    assert_eq!(Manifest::decode(stored).unwrap().encode(), &stored[..]);
 }

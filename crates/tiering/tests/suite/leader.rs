@@ -1,29 +1,44 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
 use parking_lot::Mutex;
 use raftsman_metadata::{RemoteLog, RemoteLogChange};
-use raftsman_records::{BatchBuilder, Compression};
+use raftsman_records::{BatchBuilder, Compression, split_batches};
 use raftsman_tiering::{
-    Aborted, Address, Batches, Bucket, Copier, CopyError, CopyLag, Folder, Leader, LocalLog, MemoryBucket, Object,
-    Policy, Progress, Reader, Span, Unread,
+    Address, Batches, Bucket, BucketError, BucketFuture, Copier, CopyError, CopyLag, Folder, Leader, ListedBackups,
+    LocalLog, MemoryBucket, Object, Policy, Progress, Reader, Span, StoredLog, Unread,
 };
-use raftsman_types::{LeaderEpoch, Offset, TopicId, TopicIdPartition, WallTime};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicId, TopicIdPartition, WallTime};
 
 pub const DELAY_MS: i64 = 1000;
 
 /// A log whose record at offset `n` has the timestamp `n`, and is a piece of its own.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub struct ListLeader {
     pub bucket: MemoryBucket,
     pub state: Mutex<State>,
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub struct State {
+    pub start: Offset,
     pub end: Offset,
+    /// The number of records above the last stable offset. The record before them is transactional.
+    pub unstable: i64,
+    /// The offsets that compaction has removed.
+    pub removed: BTreeSet<Offset>,
+    pub is_untiered: bool,
+    pub is_compacted: bool,
+    pub has_backups: bool,
+    pub is_paused: bool,
+    /// Whether the bucket refuses writes.
+    pub is_full: bool,
+    /// Runs during the next write to the bucket.
+    pub during_put: Option<fn(&mut State)>,
+    pub metadata_version: u64,
     pub now_ms: i64,
     pub retention_ms: Option<i64>,
     pub remote: Option<RemoteLog>,
@@ -48,6 +63,28 @@ impl ListLeader {
         while at_once(copier.round(self)).expect("a round") == Progress::More {}
     }
 
+    /// Changes the state, lets the delete delay pass, and runs the copier until it is done or fails.
+    pub fn after(&self, copier: &mut Copier, change: impl FnOnce(&mut State)) -> Result<(), CopyError> {
+        change(&mut self.state.lock());
+        self.state.lock().now_ms += DELAY_MS;
+        while at_once(copier.round(self))? == Progress::More {}
+        Ok(())
+    }
+
+    /// The offsets that a restore of a remote log gets.
+    pub fn offsets(&self, log: &RemoteLog) -> Result<Vec<Offset>, BucketError> {
+        let (stored, mut offsets) = (at_once(StoredLog::open(&self.bucket, folder(), log))?, Vec::new());
+        for piece in stored.pieces() {
+            let batches = split_batches(at_once(stored.read(piece))?.batches, false);
+            offsets.extend(batches.flatten().map(|batch| batch.base_offset()));
+        }
+        Ok(offsets)
+    }
+
+    pub fn keys(&self, suffix: &str) -> Vec<String> {
+        self.bucket.objects().into_keys().filter(|key| key.ends_with(suffix)).collect()
+    }
+
     pub fn remote(&self) -> RemoteLog {
         self.state.lock().remote.clone().expect("a remote log")
     }
@@ -64,11 +101,36 @@ impl ListLeader {
     }
 }
 
+impl Bucket for ListLeader {
+    fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BucketFuture<'a, ()> {
+        let mut state = self.state.lock();
+        if let Some(change) = state.during_put.take() {
+            change(&mut state);
+        }
+        match state.is_full {
+            true => Box::pin(async { Err(BucketError::Failed("the bucket is full".to_owned())) }),
+            false => self.bucket.put(key, parts),
+        }
+    }
+
+    fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> BucketFuture<'a, Bytes> {
+        self.bucket.get(key, range)
+    }
+
+    fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()> {
+        self.bucket.delete(keys)
+    }
+
+    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
+        self.bucket.list(folder)
+    }
+}
+
 impl Leader for ListLeader {
     type Turn = ();
 
     fn bucket(&self) -> &dyn Bucket {
-        &self.bucket
+        self
     }
 
     fn now(&self) -> WallTime {
@@ -88,28 +150,57 @@ impl Leader for ListLeader {
     async fn local_log(&self) -> Result<LocalLog, CopyError> {
         let state = self.state.lock();
         let (end, next) = (state.end, state.remote.as_ref().map_or(0, RemoteLog::next_offset));
-        let mut policy = Policy { is_tiered: true, copy_lag: Some(CopyLag::default()), ..Policy::default() };
+        let mut policy = Policy {
+            is_tiered: !state.is_untiered,
+            is_compacted: state.is_compacted,
+            backup_interval: state.has_backups.then_some(Duration::from_millis(1)),
+            copy_lag: Some(CopyLag::default()),
+            ..Policy::default()
+        };
         (policy.retention.ms, policy.delete_delay) = (state.retention_ms, Duration::from_millis(DELAY_MS as u64));
         let uncopied = (next < end).then_some(Span { end, bytes: 1, newest_ms: end - 1, is_active: false });
         Ok(LocalLog {
             policy,
             remote: state.remote.clone(),
             high_watermark: end,
-            last_stable_offset: end,
+            last_stable_offset: end - state.unstable,
+            start: state.start,
+            end,
+            swaps: state.removed.len() as u64,
             uncopied: uncopied.into_iter().collect(),
             continues_remote: true,
             ..LocalLog::default()
         })
     }
 
-    async fn read(&self, from: Offset, _: Offset) -> Result<Batches, CopyError> {
+    fn metadata_version(&self) -> u64 {
+        self.state.lock().metadata_version
+    }
+
+    async fn backups(&self) -> Result<ListedBackups, CopyError> {
+        Ok(ListedBackups::load(&self.bucket, "cluster").await?)
+    }
+
+    fn pause_compaction(&self, is_paused: bool) {
+        self.state.lock().is_paused = is_paused;
+    }
+
+    async fn read(&self, from: Offset, upto: Offset) -> Result<Batches, CopyError> {
+        let state = self.state.lock();
+        let Some(from) = (from..upto).find(|offset| !state.removed.contains(offset)) else {
+            return Ok(Batches::default());
+        };
         let mut batch = BatchBuilder::new(Compression::None);
+        if state.unstable > 0 && from + 1 == state.end - state.unstable {
+            batch = batch.producer(ProducerId(7), ProducerEpoch(0), 0).transactional(true);
+        }
         batch.append(from, None, Some(b"value"), &[]);
         Ok(Batches { chunks: vec![batch.build(from, LeaderEpoch(0))], aborted: Vec::new() })
     }
 
     async fn commit(&self, change: RemoteLogChange) -> Result<Option<RemoteLog>, CopyError> {
         let mut state = self.state.lock();
+        state.metadata_version += 1;
         state.remote = change.applied_to(state.remote.as_ref()).expect("nobody else changes it");
         Ok(state.remote.clone())
     }
@@ -122,7 +213,7 @@ impl Leader for ListLeader {
         Err(CopyError::Superseded)
     }
 
-    async fn end_download(&self, _: Vec<Aborted>) -> Result<(), CopyError> {
+    async fn end_download(&self) -> Result<(), CopyError> {
         Err(CopyError::Superseded)
     }
 }

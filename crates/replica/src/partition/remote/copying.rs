@@ -5,13 +5,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use raftsman_log::{ReadError, SegmentSpan, TransactionMarker};
-use raftsman_metadata::{RemoteLog, RemoteLogChange};
+use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogUse};
 use raftsman_records::{BatchHeader, split_batches};
-use raftsman_tiering::{Aborted, Batches, Bucket, Copier, CopyError, Folder, Leader, LocalLog, Policy, Progress, Span};
+use raftsman_tiering::{
+    Aborted, Batches, Bucket, Copier, CopyError, Folder, Leader, ListedBackups, LocalLog, Policy, Progress, Retention,
+    Span,
+};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::{Remote, blocking};
+use super::{Remote, RemoteState, blocking};
 use crate::incidents::Incident;
 use crate::metrics::RemoteMeasures;
 use crate::partition::{Partition, ReplicaState};
@@ -67,7 +70,9 @@ impl Partition {
         let copier = slot.get_or_insert_with(|| Box::new(Copier::new(folder, epoch, self.core.wall_time())));
         let leader = CopyingLeader { partition: Arc::clone(&self), remote, epoch };
         loop {
-            match copier.round(&leader).await {
+            let outcome = copier.round(&leader).await;
+            leader.update(|state| state.has_searched = copier.has_searched());
+            match outcome {
                 Ok(Progress::More) => {}
                 Ok(Progress::Done) | Err(CopyError::Superseded) => return,
                 Err(error) => {
@@ -116,6 +121,13 @@ fn local(error: impl ToString) -> CopyError {
 }
 
 impl CopyingLeader {
+    fn update(&self, change: impl FnOnce(&mut RemoteState)) {
+        let mut state = self.partition.state.lock_for_visit();
+        if state.copying_epoch() == Some(self.epoch) {
+            change(&mut state.remote);
+        }
+    }
+
     /// Uses the locked replica on a thread that may block, if it still leads in this epoch.
     async fn with_state<T: Send + 'static>(
         &self,
@@ -174,24 +186,46 @@ impl Leader for CopyingLeader {
     async fn local_log(&self) -> Result<LocalLog, CopyError> {
         let (backup_interval, delete_delay) = (self.remote.config.backup_interval, self.remote.config.delete_delay);
         self.with_state(move |partition, state| {
+            let mut policy = Policy { backup_interval, delete_delay, ..partition.settings.read().tiering };
+            // An unconfirmed policy neither expires records nor ends tiering.
+            if partition.cleanup(state).is_none() {
+                policy.retention = Retention::default();
+                policy.is_tiered |= state.remote.log.as_ref().is_some_and(|log| log.usage == RemoteLogUse::Tiered);
+            }
             let (log, start) = (&state.log, state.log.log_start_offset());
-            if let Some(remote) = state.tiered().filter(|remote| remote.start < remote.end && remote.end < start) {
+            if let Some(remote) = state.tiered().filter(|remote| remote.start < remote.end && remote.end < start)
+                && state.remote.has_searched
+            {
                 let example = || format!("{} at offsets {}..{start}", partition.name(), remote.end);
                 partition.core.incident_in(partition.at, Incident::RemoteGap, example);
             }
             Ok(LocalLog {
-                policy: Policy { backup_interval, delete_delay, ..partition.settings.read().tiering },
+                policy,
                 remote: state.remote.log.as_deref().cloned(),
                 start,
+                end: log.log_end_offset(),
                 high_watermark: state.high_watermark,
                 last_stable_offset: state.last_stable_offset(),
                 bytes: log.size_in_bytes(),
                 uncopied: state.uncopied().map_err(local)?,
                 continues_remote: state.remote.log.as_ref().is_none_or(|remote| state.continues(remote)),
                 compacted_upto: log.compacted_upto(),
+                swaps: state.swaps,
             })
         })
         .await
+    }
+
+    fn metadata_version(&self) -> u64 {
+        self.partition.core.image().version
+    }
+
+    async fn backups(&self) -> Result<ListedBackups, CopyError> {
+        Ok(self.remote.listed_backups(&self.partition.core).await?)
+    }
+
+    fn pause_compaction(&self, is_paused: bool) {
+        self.update(|state| state.pauses_compaction = is_paused);
     }
 
     async fn read(&self, from: Offset, upto: Offset) -> Result<Batches, CopyError> {
@@ -231,14 +265,14 @@ impl Leader for CopyingLeader {
         .await
     }
 
-    async fn end_download(&self, aborted: Vec<Aborted>) -> Result<(), CopyError> {
+    async fn end_download(&self) -> Result<(), CopyError> {
         self.while_restoring(move |partition, state| {
             let (now, epoch) = (partition.core.wall_time(), state.latest_epoch());
             for open in state.log.active_producers().into_iter().filter(|producer| producer.transaction_start >= 0) {
                 let marker = TransactionMarker {
                     producer_id: open.id,
                     producer_epoch: open.epoch,
-                    committed: aborted.iter().all(|aborted| aborted.producer_id != open.id.0),
+                    committed: false,
                     coordinator_epoch: open.coordinator_epoch.max(0),
                     bumps_epoch: false,
                 };

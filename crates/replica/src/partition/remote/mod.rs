@@ -4,6 +4,7 @@
 //! both parts as one log (`reading`), and runs the partition's copier (`copying`). Nothing here
 //! waits for the bucket under a replica's lock or on a thread that serves clients.
 
+mod backups;
 mod cache;
 mod commits;
 mod copying;
@@ -19,6 +20,7 @@ use raftsman_settings::node;
 use raftsman_types::{BrokerId, LeaderEpoch, MonotonicTime, Offset};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
+use self::backups::Backups;
 use self::cache::Cache;
 pub(crate) use self::commits::CommitBatch;
 use self::commits::CommitQueue;
@@ -41,6 +43,7 @@ pub(crate) struct Remote {
     turns: Mutex<(usize, Arc<Semaphore>)>,
     pub cache: Cache,
     pub commits: CommitQueue,
+    backups: Backups,
     due_copiers: Mutex<Vec<Weak<Partition>>>,
     /// Notified when [`take_work`](Remote::take_work) may have more.
     pub work: Notify,
@@ -53,6 +56,10 @@ pub(super) struct RemoteState {
     log: Option<Arc<RemoteLog>>,
     /// Set while this replica is the leader in the metadata, but has to download its log first.
     is_restoring: bool,
+    /// No compaction begins while the copier replaces the backup.
+    pub pauses_compaction: bool,
+    /// Whether the copier has searched the bucket for records that the metadata does not know of.
+    has_searched: bool,
     /// Dropped when the remote log, the role or the settings change.
     waiters: Vec<oneshot::Sender<()>>,
     /// When a consumer last reached the end of a block.
@@ -68,6 +75,7 @@ impl Remote {
             turns: Mutex::new(turns(config.uploads)),
             cache: Cache::new(config.cache_bytes),
             commits: CommitQueue::default(),
+            backups: Backups::default(),
             due_copiers: Mutex::default(),
             work: Notify::new(),
             config,
@@ -114,7 +122,7 @@ fn turns(count: usize) -> (usize, Arc<Semaphore>) {
 
 impl RemoteState {
     pub fn end_role(&mut self) {
-        self.is_restoring = false;
+        (self.is_restoring, self.pauses_compaction, self.has_searched) = (false, false, false);
         self.changed();
     }
 
@@ -206,6 +214,12 @@ impl ReplicaState {
     pub(super) fn start(&self) -> Offset {
         let local = self.log.log_start_offset();
         self.tiered().map_or(local, |log| if log.start < log.end { log.start } else { log.start.max(local) })
+    }
+
+    /// Whether an offset is in a gap between the remote and the local log that the copier may close.
+    pub(super) fn awaits_recovery(&self, offset: Offset) -> bool {
+        let is_in_gap = |log: &Arc<RemoteLog>| (log.next_offset()..self.log.log_start_offset()).contains(&offset);
+        !self.remote.has_searched && self.tiered().is_some_and(is_in_gap)
     }
 
     /// The offset up to which retention may delete segments.

@@ -2,6 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::{MetadataRecord, RemoteLog, RemoteLogUse};
+use raftsman_tiering::{Destination, Folder, StoredLog};
 use raftsman_types::LeaderEpoch;
 
 use super::{AT, FailingBucket, TIERED, Tiering, await_condition};
@@ -22,9 +23,9 @@ fn restore(from: Tiering, usage: RemoteLogUse, settings: &[(&str, &str)]) -> Tie
     restored
         .controller
         .change_partition(|partition| (partition.leader, partition.leader_epoch) = (None, LeaderEpoch(10)));
-    for (key, object) in bucket.memory.objects() {
-        restored.block_on(1, raftsman_tiering::Bucket::put(&*restored.bucket, &key, vec![object])).unwrap();
-    }
+    let to = Destination { bucket: &*restored.bucket, folder: Folder::new("test", AT), present: &Default::default() };
+    let stored = restored.block_on(1, StoredLog::open(&bucket.memory, to.folder.clone(), &log)).unwrap();
+    restored.block_on(1, stored.verify(Some(&to), async |_| ())).unwrap();
     restored.set(settings);
     restored
         .controller
@@ -50,17 +51,21 @@ fn a_backup_has_the_stable_records_and_is_not_served() {
 }
 
 #[test]
-fn a_compacted_topic_is_downloaded_and_its_open_transactions_end_as_they_did() {
-    let tiering = Tiering::with(1, &COMPACTED, Arc::default(), with_backups);
-    tiering.write_in_transaction(7, 0, 1);
-    tiering.write_in_transaction(8, 0, 2);
-    tiering.write_in_transaction(9, 0, 3);
-    tiering.end_transaction(7, false);
-    tiering.end_transaction(8, true);
-    await_condition("the backup ends before the markers", || tiering.remote().end == 2);
-    let restored = restore(tiering, RemoteLogUse::Restoring, &COMPACTED);
-    restored.write(&[4]);
-    assert_eq!((restored.read(0), restored.remote().usage), (vec![2, 4], RemoteLogUse::Backup));
+fn a_transaction_that_continues_beyond_the_backup_is_aborted() {
+    for (usage, settings) in [(RemoteLogUse::Restoring, &COMPACTED[..]), (RemoteLogUse::Tiered, &TIERED[..2])] {
+        let tiering = Tiering::with(1, settings, Arc::default(), with_backups);
+        tiering.write_in_transaction(8, 0, 1);
+        tiering.end_transaction(8, true);
+        for (producer, sequence, value) in [(7, 0, 2), (8, 1, 3), (9, 0, 4), (8, 2, 5)] {
+            tiering.write_in_transaction(producer, sequence, value);
+        }
+        tiering.end_transaction(7, false);
+        tiering.end_transaction(8, true);
+        await_condition("the backup ends before the markers", || tiering.remote().end == 4);
+        let restored = restore(tiering, usage, settings);
+        restored.write(&[6]);
+        assert_eq!(restored.read(0), [1, 6]);
+    }
 }
 
 /// Also KAFKA-15388: the gaps of a log that was compacted once.

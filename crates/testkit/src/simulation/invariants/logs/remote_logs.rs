@@ -33,6 +33,8 @@ pub(crate) struct RemoteLogs {
     /// The newest remote log of each partition, also of deleted topics.
     logs: BTreeMap<TopicIdPartition, Arc<RemoteLog>>,
     objects: BTreeMap<String, StoredObject>,
+    /// The partition and end offset of each committed piece, by its key without the suffix.
+    piece_ends: BTreeMap<String, (TopicIdPartition, Offset)>,
     /// The highest start of a tiered log that a leader has shown or confirmed.
     shown_starts: BTreeMap<TopicIdPartition, Offset>,
 }
@@ -96,6 +98,13 @@ impl RemoteLogs {
     }
 
     fn deleted(&mut self, key: &str, now: WallTime) -> Checked {
+        // A bucket that refuses the next manifest is freed of the pieces below the committed start.
+        let is_expired = |(at, end): &(TopicIdPartition, Offset)| *end <= self.start(*at);
+        if self.objects.get(key).is_some_and(|object| object.usage == ObjectUse::Named)
+            && key.rsplit_once('.').and_then(|(piece, _)| self.piece_ends.get(piece)).is_some_and(is_expired)
+        {
+            return Ok(());
+        }
         let what = match self.objects.remove(key).map(|object| object.usage) {
             Some(ObjectUse::Named) => "the committed manifest names it".to_owned(),
             Some(ObjectUse::Retired(since)) if now.0 - since.0 < self.delete_delay.as_millis() as i64 => {
@@ -164,6 +173,7 @@ impl RemoteLogs {
             let usage = self.objects.get(&format!("{prefix}{}.log", piece.name)).map(|object| object.usage);
             if usage != Some(ObjectUse::Named) {
                 let content = at_once(stored.read(piece)).map_err(|error| unreadable(at, &error))?;
+                self.piece_ends.insert(format!("{prefix}{}", piece.name), (at, piece.end));
                 pieces.push(NewPiece { at, piece: piece.clone(), content });
             }
         }

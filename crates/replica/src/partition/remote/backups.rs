@@ -1,0 +1,41 @@
+//! The list of backups, which all deletions from the bucket consult.
+
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
+use raftsman_metadata::MetadataImage;
+use raftsman_tiering::{BucketError, ListedBackups};
+use raftsman_types::{MonotonicTime, TopicId};
+
+use super::Remote;
+use crate::partition::core::Core;
+
+#[derive(Default)]
+pub(super) struct Backups {
+    /// The last listing and its expiry. Locked during the request, which all partitions share.
+    listed: tokio::sync::Mutex<Option<(Result<ListedBackups, BucketError>, MonotonicTime)>>,
+    /// The metadata version at which this broker first saw each abandoned folder.
+    abandoned: Mutex<BTreeMap<TopicId, u64>>,
+}
+
+impl Remote {
+    pub async fn listed_backups(&self, core: &Core) -> Result<ListedBackups, BucketError> {
+        let mut cached = self.backups.listed.lock().await;
+        if let Some((listed, _)) = cached.as_ref().filter(|(_, expiry)| core.now() < *expiry) {
+            return listed.clone();
+        }
+        let cluster_id = core.image().cluster_id.clone();
+        let cluster_id = cluster_id.ok_or_else(|| BucketError::Failed("the cluster id is not known yet".to_owned()))?;
+        let listed = ListedBackups::load(&self.copying, &cluster_id).await;
+        *cached = Some((listed.clone(), core.now() + self.config.task_interval.min(self.config.delete_delay) / 2));
+        listed
+    }
+
+    /// For each abandoned folder, a metadata version from which on no backup has its topic.
+    pub fn abandoned_since(&self, image: &MetadataImage) -> BTreeMap<TopicId, u64> {
+        let mut known = self.backups.abandoned.lock();
+        let since = |topic_id: &TopicId| (*topic_id, known.get(topic_id).copied().unwrap_or(image.version));
+        *known = image.abandoned_folders.keys().map(since).collect();
+        known.clone()
+    }
+}

@@ -1,0 +1,168 @@
+//! The backup of a partition that is not tiered. Every commit is a state that the log really had, or
+//! is marked as incomplete. Records are appended to the backup as long as compaction has removed none
+//! of them. Otherwise the whole log is copied again, and replaces the backup in one commit.
+
+use std::ops::Range;
+
+use raftsman_metadata::{RemoteLog, RemoteLogUse};
+use raftsman_types::Offset;
+
+use super::{Copier, CopyError, Leader, LocalLog, Progress, Round};
+use crate::manifest::Manifest;
+use crate::policy::millis;
+use crate::transactions::OpenTransactions;
+
+/// A log up to this size is copied again after each compaction. A larger one is copied again when its
+/// backup has twice its size.
+const SMALL_LOG_BYTES: u64 = 8 << 20;
+
+/// The `max_timestamp` of an incomplete copy. To older nodes it is an ordinary upper bound.
+pub(super) const INCOMPLETE: i64 = i64::MAX;
+
+/// Whether a remote log is no usable backup, for example because its first copy has not finished.
+pub fn is_incomplete(log: &RemoteLog) -> bool {
+    log.max_timestamp == INCOMPLETE && (log.usage == RemoteLogUse::Backup || log.start >= log.end)
+}
+
+/// A copy of the whole log that is not committed yet. It is resumed after a failed upload.
+#[derive(Debug, Default)]
+pub(super) struct Replacement {
+    pub manifest: Manifest,
+    transactions: OpenTransactions,
+}
+
+/// The last change of [`LocalLog::swaps`] that the copier has seen.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LastSwap {
+    swaps: u64,
+    /// Compaction has relied only on records and commit markers below this offset.
+    horizon: Offset,
+}
+
+impl Copier {
+    /// Restarts the replacement if compaction has swapped segments, and returns whether it has.
+    /// Pieces from before and after a swap may lack a key, or the tombstone of a key.
+    pub(super) fn observe_swaps(&mut self, local: &LocalLog, leader: &impl Leader) -> bool {
+        // A new leader's high watermark may be lower than the one that earlier compactions used.
+        let last = self.last_swap.get_or_insert(LastSwap { swaps: local.swaps, horizon: local.end });
+        if last.swaps == local.swaps {
+            return false;
+        }
+        *last = LastSwap { swaps: local.swaps, horizon: last.horizon.max(local.high_watermark) };
+        if let Some(replacement) = &mut self.replacement {
+            *replacement = Replacement::default();
+            self.has_orphans_since.get_or_insert(leader.now());
+        }
+        true
+    }
+}
+
+impl<L: Leader> Round<'_, L> {
+    /// Brings the backup up to date, if that is due.
+    pub(super) async fn back_up(&mut self) -> Result<Progress, CopyError> {
+        let Some(due) = self.due_backup() else { return Ok(Progress::Done) };
+        let copied = if self.needs_replacement().await? { self.replace().await } else { self.copy(due).await };
+        let mut start = self.log.start;
+        // Retention has to free a full bucket, although the log never consisted of the rest alone.
+        if matches!(copied, Err(CopyError::Bucket(_))) && self.local.start > start {
+            self.mark_incomplete().await?;
+            start = self.local.start;
+        }
+        if copied != Err(CopyError::Superseded) && !self.copier.is_damaged {
+            self.expire_pieces(start).await?;
+        }
+        copied
+    }
+
+    /// The offsets of the backup that is due. They are fixed when it begins, so that it finishes.
+    pub(super) fn due_backup(&mut self) -> Option<Range<Offset>> {
+        let interval = self.leader.now().0.div_euclid(millis(self.local.policy.backup_interval?).max(1));
+        if self.copier.backup.is_none() && self.copier.backed_up == Some(interval) {
+            return None;
+        }
+        Some(self.copier.backup.get_or_insert((interval, self.local.start..self.local.last_stable_offset)).1.clone())
+    }
+
+    pub(super) async fn finish_backup(&mut self) -> Result<(), CopyError> {
+        let Some((interval, _)) = self.copier.backup.take() else { return Ok(()) };
+        if is_incomplete(&self.log) && self.local.high_watermark >= self.horizon() {
+            let max_timestamp = self.manifest().await?.newest_ms().min(INCOMPLETE - 1);
+            self.commit(RemoteLog { max_timestamp, ..self.log.clone() }).await?;
+        }
+        self.copier.backed_up = Some(interval);
+        Ok(())
+    }
+
+    /// Makes restores report this partition, if it has stable records that are not copied.
+    pub(super) async fn mark_incomplete(&mut self) -> Result<(), CopyError> {
+        if !is_incomplete(&self.log) && self.log.next_offset() < self.local.last_stable_offset {
+            self.commit(RemoteLog { max_timestamp: INCOMPLETE, ..self.log.clone() }).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether the backup is damaged, or has records that the log has lost or compaction has removed.
+    pub(super) async fn needs_replacement(&mut self) -> Result<bool, CopyError> {
+        if self.copier.replacement.is_some() || self.copier.is_damaged || !self.local.continues_remote {
+            return Ok(true);
+        }
+        let LocalLog { start, bytes, compacted_upto, policy, .. } = self.local;
+        if self.log.end <= start.max(self.log.start) {
+            return Ok(false);
+        }
+        let is_bloated = self.log.bytes > bytes.max(SMALL_LOG_BYTES).saturating_mul(2);
+        let digest = self.digest().await?;
+        let is_outdated = compacted_upto > digest.compacted_upto.max(start);
+        Ok(match policy.is_compacted {
+            true => is_bloated || (is_outdated && bytes <= SMALL_LOG_BYTES),
+            // No later compaction would remove the obsolete records from a restored or tiered log.
+            false => is_outdated || digest.was_compactable,
+        })
+    }
+
+    /// Copies the whole log. The previous backup stays committed until the copy is complete.
+    pub(super) async fn replace(&mut self) -> Result<Progress, CopyError> {
+        let (start, upto) = (self.local.start, self.local.last_stable_offset);
+        let mut end = self.replacement().manifest.pieces.last().map_or(start, |last| last.end.max(start));
+        if self.local.high_watermark < self.horizon() {
+            return Ok(Progress::Done);
+        }
+        while let Some((described, chunks, _turn)) = self.read_piece(end, upto).await? {
+            if self.copier.observe_swaps(&self.leader.local_log().await?, self.leader) {
+                return Ok(Progress::Done);
+            }
+            let transactions = OpenTransactions::of_piece(&chunks, &described.index.aborted);
+            self.put_piece(&described, chunks).await?;
+            // Only after a successful upload, so that an unavailable bucket does not stop compaction.
+            self.leader.pause_compaction(true);
+            end = described.piece.end;
+            self.replacement().manifest.push(described.piece, described.epochs);
+            self.replacement().transactions.append(transactions);
+        }
+        // A restore aborts open transactions, but compaction may have removed the values they replace.
+        let splits_transaction = upto < self.horizon() && !self.replacement().transactions.is_empty();
+        // A swap may be the reason why the rest of the range is empty.
+        if splits_transaction || (end < upto && self.copier.observe_swaps(&self.leader.local_log().await?, self.leader))
+        {
+            return Ok(Progress::Done);
+        }
+        let mut manifest = self.retire_everything().await?;
+        manifest.append(self.replacement().manifest.clone());
+        let log = RemoteLog { start, end, max_timestamp: -1, ..self.log.clone() };
+        let committed = self.commit_manifest(manifest, log).await;
+        if !matches!(committed, Err(CopyError::Bucket(_))) {
+            self.copier.replacement = None;
+        }
+        committed?;
+        self.finish_backup().await?;
+        Ok(Progress::More)
+    }
+
+    pub(super) fn replacement(&mut self) -> &mut Replacement {
+        self.copier.replacement.get_or_insert_default()
+    }
+
+    fn horizon(&self) -> Offset {
+        self.copier.last_swap.map_or(self.local.end, |last| last.horizon)
+    }
+}
