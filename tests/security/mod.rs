@@ -6,4 +6,5 @@ mod failover;
 mod kafkas_files;
 mod matrix;
 mod secrets;
+mod starting;
 mod token_issuer;

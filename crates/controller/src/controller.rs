@@ -4,18 +4,19 @@ use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use raftsman_metadata::{BrokerState, MetadataImage};
+use raftsman_metadata::BrokerState;
 use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
 use raftsman_net::{ControllerLimiter, NetworkMetrics};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::actor::ActorConfig;
+use crate::client_metadata::publish_metadata;
 use crate::config::{ControllerConfig, KafkaClients};
 use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
-use crate::raft::{MetadataFeed, OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage};
+use crate::raft::{OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage};
 use crate::service::{ControllerService, Driver, Input, LoadSurvey, RunningNotice, know_members, survey_while_leading};
 
 /// The most requests that may wait for the driver. The same number may wait for the actor.
@@ -243,8 +244,9 @@ impl RaftThread {
         let limits = &self.config.listener_limits;
         let limiter = Arc::new(ControllerLimiter::new(limits.max_connections, limits.handshake_timeout));
         tasks.spawn(know_members(quorum.clone(), limiter.clone()));
+        tasks.spawn(quorum.clone().track_catch_up());
         if let Some(clients) = &self.clients {
-            tasks.spawn(publish_metadata(quorum.feed().clone(), clients.publish.clone()));
+            tasks.spawn(publish_metadata(quorum.clone(), clients.clone()));
         }
         if self.config.joins_as_voter {
             tasks.spawn(quorum.clone().ask_for_vote());
@@ -267,16 +269,6 @@ impl RaftThread {
             health.failure = failure;
         });
         quorum.stop().await;
-    }
-}
-
-async fn publish_metadata(feed: Arc<MetadataFeed>, publish: Arc<dyn Fn(MetadataImage) + Send + Sync>) {
-    let mut versions = feed.watch_version();
-    loop {
-        publish(feed.image());
-        if versions.changed().await.is_err() {
-            return;
-        }
     }
 }
 
@@ -348,6 +340,13 @@ impl ControllerHandle {
     pub fn closed_network(&self) -> Option<Arc<NetworkMetrics>> {
         let clients = self.clients.0.as_ref().filter(|clients| !clients.security.is_open())?;
         Some(clients.threads.metrics().clone())
+    }
+
+    /// Waits until the listener serves Kafka requests.
+    pub async fn wait_until_serving(&self) {
+        if let Some(auth) = self.clients.0.as_ref().and_then(|clients| clients.security.provisional.as_ref()) {
+            auth.wait_until_resolved().await;
+        }
     }
 
     /// The cluster's id, once it is known.

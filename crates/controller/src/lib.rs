@@ -6,6 +6,7 @@
 //! between controllers, `service` is the listener, and `controller` starts everything.
 
 pub mod actor;
+mod client_metadata;
 mod config;
 mod controller;
 pub mod decide;

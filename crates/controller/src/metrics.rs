@@ -44,9 +44,9 @@ impl ControllerMetrics {
         ControllerMetrics { quorum, health }
     }
 
-    /// The controller's metadata. `None` once it has stopped.
+    /// The controller's metadata, which is empty until it has caught up. `None` once it has stopped.
     pub fn image(&self) -> Option<MetadataImage> {
-        Some(self.quorum.upgrade()?.feed().image())
+        Some(self.quorum.upgrade()?.current_image())
     }
 
     /// `None` once the controller has stopped.

@@ -4,6 +4,7 @@ use raftsman_tls::ServerTls;
 use raftsman_types::Principal;
 use tokio::sync::watch;
 
+use crate::provisional::ProvisionalAuth;
 use crate::sasl::SaslServer;
 
 /// What a listener requires before its protocol begins: first TLS, then SASL. The default is
@@ -18,6 +19,8 @@ pub struct ListenerSecurity {
     pub principal: Option<Principal>,
     /// Logins wait until this is true, so that no user is refused because the metadata is old.
     pub knows_users: Option<watch::Receiver<bool>>,
+    /// Set on a controller's listener, whose connections cannot wait for the metadata.
+    pub provisional: Option<ProvisionalAuth>,
 }
 
 /// The protocols that a listener can accept beside its own.

@@ -40,6 +40,7 @@ impl Certificates {
     pub fn serve(&mut self, config: &ServerConfig, name: &str) -> Result<Arc<ServerTls>, ConfigError> {
         let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
         let tls = ServerTls::new(&format!("listener {name}"), settings.clone()).map_err(|why| refused(name, why))?;
+        tls.set_current(!config.roles.broker || settings.client_auth() == ClientAuth::None);
         let (tls, hosts) = (Arc::new(tls), config.host_of(name).map(str::to_owned).into_iter().collect());
         self.0.push(Use { listener: name.to_owned(), settings, side: Side::Server(tls.clone(), hosts) });
         Ok(tls)
@@ -80,8 +81,11 @@ impl Certificates {
 
     /// Replaces keys and certificates when their files change, or the settings of the broker in
     /// `metadata`. Returns at once if the node has no TLS, and otherwise only if its runtime ends.
-    pub async fn keep_current(mut self, config: ServerConfig, metadata: Option<MetadataCache>) {
-        let (mut applied, mut warned) = (BTreeMap::new(), None::<Instant>);
+    ///
+    /// # Errors
+    /// The first metadata replaces a truststore by one that cannot be used.
+    pub async fn keep_current(mut self, config: ServerConfig, metadata: Option<MetadataCache>) -> Result<(), String> {
+        let (mut applied, mut warned) = (None, None::<Instant>);
         while !self.0.is_empty() {
             let is_due = warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL);
             if is_due {
@@ -91,13 +95,24 @@ impl Certificates {
                 self.0.iter().for_each(|used| used.check(is_due));
                 self
             });
-            let Ok(checked) = checking.await else { return };
+            let Ok(checked) = checking.await else { break };
             self = checked;
-            let altering = next_altered(metadata.as_ref(), BrokerId(config.node_id), &applied);
+            let altering = next_altered(metadata.as_ref(), BrokerId(config.node_id), applied.as_ref());
             if let Ok(altered) = tokio::time::timeout(CHECK_INTERVAL, altering).await {
                 self.alter(&config, &altered);
-                applied = altered;
+                if applied.is_none() {
+                    self.0.iter().try_for_each(|used| used.activate(&config, &altered))?;
+                }
+                applied = Some(altered);
             }
+        }
+        Ok(())
+    }
+
+    /// Waits until every listener has the truststore that the metadata names.
+    pub async fn wait_until_current(&self) {
+        for (_, tls) in self.served() {
+            tls.wait_until_current().await;
         }
     }
 
@@ -111,16 +126,17 @@ impl Certificates {
     }
 }
 
-/// Waits until a broker's altered stores differ from `applied`, and returns them.
+/// Waits until a broker has metadata whose altered stores differ from `applied`, and returns them.
 async fn next_altered(
     metadata: Option<&MetadataCache>,
     broker: BrokerId,
-    applied: &BTreeMap<String, String>,
+    applied: Option<&BTreeMap<String, String>>,
 ) -> BTreeMap<String, String> {
     if let Some(mut images) = metadata.map(MetadataCache::subscribe) {
         loop {
-            let altered = altered_stores(&images.borrow_and_update(), broker);
-            if altered != *applied {
+            let image = images.borrow_and_update().clone();
+            let altered = altered_stores(&image, broker);
+            if image.version > 0 && Some(&altered) != applied {
                 return altered;
             }
             if images.changed().await.is_err() {
@@ -132,6 +148,27 @@ async fn next_altered(
 }
 
 impl Use {
+    /// Loads the stores of the first metadata, and lets the listener accept client certificates. It
+    /// never falls back to a truststore that was replaced.
+    fn activate(&self, config: &ServerConfig, altered: &BTreeMap<String, String>) -> Result<(), String> {
+        let Side::Server(tls, _) = &self.side else { return Ok(()) };
+        let name = &self.listener;
+        let is_truststore =
+            |key: &&String| listener::strip(key, name).is_some_and(|key| key.starts_with("ssl.truststore."));
+        if let Some(key) =
+            altered.keys().find(is_truststore).filter(|_| self.settings.client_auth() != ClientAuth::None)
+        {
+            let settings = tls_settings(&config.settings, &config.listeners, name, altered);
+            let checked = settings.and_then(|new| tls.check_replacement(&new).map_err(|why| refused(name, why)));
+            checked.map_err(|error| {
+                format!("{key} was set with kafka-configs, and the stores cannot be loaded: {error}. Restore the files and restart the node")
+            })?;
+            self.check(false);
+        }
+        tls.set_current(true);
+        Ok(())
+    }
+
     /// Reloads what has changed. A new certificate is warned of even if no warning is due.
     fn check(&self, is_warning_due: bool) {
         match &self.side {

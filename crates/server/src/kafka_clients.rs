@@ -10,7 +10,7 @@ use raftsman_broker::api::controllers::{ControllerApis, ControllerNode};
 use raftsman_broker::cluster::{MetadataCache, MetadataCredentials};
 use raftsman_broker::config::{ListenerConfig, NetworkConfig};
 use raftsman_controller::KafkaClients;
-use raftsman_net::NetworkThreads;
+use raftsman_net::{NetworkThreads, ProvisionalAuth};
 use raftsman_settings::node;
 use raftsman_types::BrokerId;
 
@@ -42,7 +42,9 @@ pub(crate) fn start(
 ) -> Result<KafkaClients, StartError> {
     let settings = &config.settings;
     let of_brokers = network(settings, Machine::detect())?;
-    let (metadata, of_listener) = (MetadataCache::default(), security.of_listener(name)?);
+    let (metadata, mut of_listener) = (MetadataCache::default(), security.of_listener(name)?);
+    let is_secured = !of_listener.is_open() || security.authorizer.is_configured();
+    of_listener.provisional = is_secured.then(ProvisionalAuth::default);
     if let Some(sasl) = &of_listener.sasl {
         sasl.use_credentials(Arc::new(MetadataCredentials::new(metadata.clone(), token_key(settings))));
     }

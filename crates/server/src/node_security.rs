@@ -130,6 +130,7 @@ impl NodeSecurity {
             previous: protocols.previous(name),
             principal: principal.transpose()?,
             knows_users: None,
+            provisional: None,
         };
         self.listeners.insert(name.to_owned(), security);
         Ok(())

@@ -8,6 +8,7 @@ use raftsman_controller::ControllerHandle;
 use raftsman_http::{HttpThread, Measured, NodeHandles, Status};
 use tokio::sync::{oneshot, watch};
 
+use crate::certificates::Certificates;
 use crate::config::{ServerConfig, Settings};
 use crate::directories::Directories;
 use crate::node_security::NodeSecurity;
@@ -47,8 +48,6 @@ impl Supervisor {
                     };
                     health_endpoint::start(host, *port, self.security.health.clone(), node);
                 }
-                let metadata = self.broker.as_ref().map(|broker| broker.state().metadata.clone());
-                tokio::spawn(self.security.certificates.clone().keep_current(self.config.clone(), metadata));
                 // If the handle was dropped, the node stops without moving its leaderships.
                 let controlled = tokio::select! {
                     stopped = stopped => stopped.unwrap_or(false),
@@ -74,9 +73,14 @@ impl Supervisor {
 
     /// Waits until the node fails. It is then stopped, so that other nodes take over at once.
     async fn watch(&mut self) {
-        let Supervisor { controller, broker, directories, config, advertised, status, last_backup_ms, .. } = self;
+        let Supervisor {
+            controller, broker, directories, config, security, advertised, status, last_backup_ms, ..
+        } = self;
+        let certificates = &security.certificates;
+        let metadata = broker.as_ref().map(|broker| broker.state().metadata.clone());
         let failure = tokio::select! {
-            failure = complete_start(controller.as_ref(), broker.as_ref(), directories, status, std::mem::take(advertised)) => failure,
+            Err(failure) = certificates.clone().keep_current(config.clone(), metadata) => failure,
+            failure = complete_start(controller.as_ref(), broker.as_ref(), certificates, directories, status, std::mem::take(advertised)) => failure,
             failure = controller_failed(controller.as_ref()) => failure,
             failure = broker_failed(broker.as_ref()) => failure,
             failure = apply_altered_settings(broker.as_ref(), &config.settings) => failure,
@@ -114,6 +118,7 @@ impl Supervisor {
 async fn complete_start(
     controller: Option<&ControllerHandle>,
     broker: Option<&BrokerHandle>,
+    certificates: &Certificates,
     directories: &mut Directories,
     status: &watch::Sender<Status>,
     advertised: Vec<AdvertisedAddress>,
@@ -139,6 +144,10 @@ async fn complete_start(
         if let Some(failure) = set_cluster_id(broker.health().cluster_id, directories, status) {
             return failure;
         }
+    }
+    certificates.wait_until_current().await;
+    if let Some(controller) = controller {
+        controller.wait_until_serving().await;
     }
     tracing::info!("ready");
     status.send_modify(|status| status.is_ready = true);

@@ -4,6 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
 use rustls::server::NoServerSessionStorage;
+use tokio::sync::watch;
 
 use crate::certificate::Certificate;
 use crate::error::TlsError;
@@ -14,17 +15,31 @@ use crate::trust::ClientVerifier;
 
 /// The accepting side of TLS for one listener.
 #[derive(Debug)]
-pub struct ServerTls(Reloadable<ServerConfig>);
+pub struct ServerTls {
+    stores: Reloadable<ServerConfig>,
+    is_current: watch::Sender<bool>,
+}
 
 impl ServerTls {
     /// Reads the stores, and so blocks. `label` begins its lines in the log.
     pub fn new(label: &str, settings: TlsSettings) -> Result<ServerTls, TlsError> {
-        Reloadable::new(label, settings, build).map(ServerTls)
+        Ok(ServerTls { stores: Reloadable::new(label, settings, build)?, is_current: watch::Sender::new(true) })
+    }
+
+    /// Set to false while the metadata, which may name another truststore, is not loaded.
+    pub fn set_current(&self, is_current: bool) {
+        self.is_current.send_replace(is_current);
+    }
+
+    /// Waits until client certificates can be verified against the right truststore.
+    pub async fn wait_until_current(&self) {
+        // `self` has the sender, so the channel stays open.
+        let _ = self.is_current.subscribe().wait_for(|is_current| *is_current).await;
     }
 
     /// The configuration for a new connection.
     pub fn config(&self) -> Arc<ServerConfig> {
-        self.0.current().config.clone()
+        self.stores.current().config.clone()
     }
 
     /// The user's name for the chain of a finished handshake; `None` if the peer showed none. After
@@ -32,12 +47,12 @@ impl ServerTls {
     pub fn peer_principal(&self, chain: Option<&[CertificateDer<'_>]>) -> Result<Option<String>, TlsError> {
         let Some(leaf) = chain.and_then(<[_]>::first) else { return Ok(None) };
         let subject = Certificate::parse(leaf)?.subject_name();
-        self.0.current().inputs.settings.mapping_rules.apply(&subject).map(Some)
+        self.stores.current().inputs.settings.mapping_rules.apply(&subject).map(Some)
     }
 
     /// The user's name that this listener would give its own certificate.
     pub fn own_principal(&self) -> Option<String> {
-        let current = self.0.current();
+        let current = self.stores.current();
         let subject = current.identities.leaves().next()?.subject_name();
         current.inputs.settings.mapping_rules.apply(&subject).ok()
     }
@@ -45,17 +60,17 @@ impl ServerTls {
     /// Reads the stores, and returns whether it took new ones or new settings. If these are
     /// unusable it keeps the old ones, and logs the reason once.
     pub fn reload_if_changed(&self, settings: &TlsSettings) -> bool {
-        self.0.reload_if_changed(settings)
+        self.stores.reload_if_changed(settings)
     }
 
     /// Why [`ServerTls::reload_if_changed`] would refuse these settings.
     pub fn check_replacement(&self, settings: &TlsSettings) -> Result<(), TlsError> {
-        self.0.replacement(settings).map(drop)
+        self.stores.replacement(settings).map(drop)
     }
 
     /// Lines for the log about what makes handshakes fail now or soon.
     pub fn warnings(&self, advertised_hosts: &[&str], now: SystemTime) -> Vec<String> {
-        let current = self.0.current();
+        let current = self.stores.current();
         let settings = &current.inputs.settings;
         let mut warnings = current.identities.warnings(advertised_hosts, now);
         if settings.client_auth() != ClientAuth::None && settings.truststore.is_none() {
@@ -63,12 +78,12 @@ impl ServerTls {
                 "every authority that this system trusts can issue certificates for clients; set {TRUSTSTORE_LOCATION}"
             ));
         }
-        warnings.iter().map(|warning| format!("{}: {warning}", self.0.label)).collect()
+        warnings.iter().map(|warning| format!("{}: {warning}", self.stores.label)).collect()
     }
 
     /// When the first certificate of the chain expires.
     pub fn expires_at(&self) -> SystemTime {
-        self.0.current().identities.first_chain().map(|own| own.expires_at()).min().unwrap_or(UNIX_EPOCH)
+        self.stores.current().identities.first_chain().map(|own| own.expires_at()).min().unwrap_or(UNIX_EPOCH)
     }
 }
 

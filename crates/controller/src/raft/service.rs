@@ -3,7 +3,7 @@ use std::sync::Arc;
 
 use futures::{Stream, stream};
 use openraft::error::{InstallSnapshotError, RaftError};
-use openraft::raft::InstallSnapshotRequest;
+use openraft::raft::{AppendEntriesResponse, InstallSnapshotRequest};
 use raftsman_metadata::features;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_server;
@@ -13,6 +13,7 @@ use tonic::{Request, Response, Status};
 use super::membership::changes::JoinOutcome;
 use super::network::peers::MAX_MESSAGE_BYTES;
 use super::quorum::Quorum;
+use super::quorum::catch_up::CatchUp;
 use super::types::RaftId;
 use super::types::convert::{
     append_from_pb, append_reply_to_pb, log_id_to_pb, member_from_pb, member_to_pb, node_to_pb, required_vote,
@@ -28,6 +29,7 @@ impl RaftService {
     pub fn server(quorum: Arc<Quorum>) -> Authorized<RaftServer<RaftService>> {
         let (feed, authorizer) = (quorum.feed().clone(), quorum.authorizer.clone());
         let server = RaftServer::new(RaftService { quorum }).max_decoding_message_size(MAX_MESSAGE_BYTES);
+        // Uses the stored ACLs even at startup: no quorum could form if its members had no permissions.
         Authorized::new(server, authorizer, move || Arc::new(feed.image()))
     }
 
@@ -98,7 +100,11 @@ impl raft_server::Raft for RaftService {
     ) -> Result<Response<pb::AppendEntriesReply>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
         let request = append_from_pb(request.into_inner()).map_err(|e| malformed(&e))?;
+        let target = CatchUp::target_of(&request);
         let reply = self.quorum.raft.append_entries(request).await.map_err(stopped)?;
+        if let (Some(index), AppendEntriesResponse::Success) = (target, &reply) {
+            self.quorum.catch_up.offer_target(index);
+        }
         Ok(Response::new(append_reply_to_pb(&reply)))
     }
 

@@ -40,10 +40,11 @@ impl ControllerService {
         inputs: mpsc::Sender<Input>,
         feeders: Handle,
     ) -> Authorized<ControllerServer<ControllerService>> {
-        let (feed, authorizer) = (quorum.feed().clone(), quorum.authorizer.clone());
-        let service = ControllerService { quorum, states, inputs, next_stream: AtomicU64::new(0), feeders };
+        let authorizer = quorum.authorizer.clone();
+        let service =
+            ControllerService { quorum: quorum.clone(), states, inputs, next_stream: AtomicU64::new(0), feeders };
         let server = ControllerServer::new(service).max_decoding_message_size(MAX_CONTROLLER_REQUEST_BYTES);
-        Authorized::new(server, authorizer, move || Arc::new(feed.image()))
+        Authorized::new(server, authorizer, move || Arc::new(quorum.current_image()))
     }
 
     fn cluster_id(&self) -> Option<Arc<str>> {

@@ -71,6 +71,11 @@ async fn methods_are_served_only_with_the_right_to_act_as_the_cluster() {
         ControllerService::server(quorum.clone(), quorum.watch_state(), mpsc::channel(1).0, Handle::current());
     let mut routes = Routes::new(RaftService::server(quorum.clone())).add_service(controller);
     routes = routes.add_service(super::RunningNotice::server(&quorum));
+    let early = http::Request::post("/raftsman.controller.v1.Controller/WatchMetadata");
+    let early = early.extension(Caller::of(Principal::User("bob".into()))).body(Body::empty()).unwrap();
+    let refusal = Status::from_header_map(routes.call(early).await.unwrap().headers()).unwrap();
+    assert_eq!(refusal.code(), Code::PermissionDenied, "the stored ACLs may be stale");
+    quorum.set_caught_up();
     let is_of_brokers = |path: &str| path.starts_with("/raftsman.replica.") || path.starts_with("/raftsman.schemas.");
     for (path, _) in METHODS.iter().filter(|(path, _)| !is_of_brokers(path)) {
         for (user, is_refused) in [("alice", true), ("bob", false)] {

@@ -11,6 +11,7 @@ use crate::Close;
 use crate::dispatcher::Peer;
 use crate::limits::pending_logins::PendingLogin;
 use crate::metrics::{ListenerMetrics, OfPreviousProtocol};
+use crate::provisional::ProvisionalAuth;
 use crate::sasl::{Authenticator, SaslServer, Step};
 use crate::stream::Stream;
 
@@ -27,6 +28,8 @@ pub(crate) struct Identity {
     pending: Option<PendingLogin>,
     previous: Option<OfPreviousProtocol>,
     is_refusal_answered: bool,
+    /// Set if the client connected before the credentials and ACLs were current.
+    pub(crate) provisional: Option<ProvisionalAuth>,
 }
 
 enum Login {
@@ -48,6 +51,7 @@ impl Identity {
             pending: None,
             previous: None,
             is_refusal_answered: false,
+            provisional: None,
         }
     }
 
@@ -116,8 +120,19 @@ impl Identity {
     /// # Errors
     /// The client may not send this frame now.
     pub(super) fn take(&mut self, frame: Bytes) -> Result<Step, Close> {
+        let step = self.authenticate(frame)?;
+        let is_unconfirmed = self.provisional.as_ref().is_some_and(|auth| auth.outcome() != Some(true));
+        match &step {
+            Step::Serve(frame) if is_unconfirmed && api_key(frame) != Some(ApiKey::ApiVersions) => Err(Close::because(
+                "this controller has not caught up with the quorum yet; its log says what it waits for",
+            )),
+            _ => Ok(step),
+        }
+    }
+
+    fn authenticate(&mut self, frame: Bytes) -> Result<Step, Close> {
         if let Login::Optional(server) = &self.login {
-            match frame.first_chunk::<2>().and_then(|key| ApiKey::from_code(i16::from_be_bytes(*key))) {
+            match api_key(&frame) {
                 Some(ApiKey::ApiVersions) => {}
                 Some(ApiKey::SaslHandshake) => self.require_login(server.clone(), None),
                 _ => self.skip_optional_login(),
@@ -148,4 +163,8 @@ impl Identity {
         }
         Ok(step)
     }
+}
+
+fn api_key(frame: &[u8]) -> Option<ApiKey> {
+    frame.first_chunk::<2>().and_then(|key| ApiKey::from_code(i16::from_be_bytes(*key)))
 }

@@ -95,6 +95,7 @@ async fn serve_connection(
 ) -> io::Result<()> {
     let mut user = None;
     if let Some(tls) = tls.clone() {
+        timeout(limits.request_timeout, tls.wait_until_current()).await?;
         let handshake = HTTP_HANDSHAKES.run(async move {
             let stream = stream.accept_tls(&tls).await?;
             stream.certified_user(&tls).map(|user| (stream, user))

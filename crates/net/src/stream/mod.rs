@@ -19,6 +19,7 @@ use self::encrypted::Encrypted;
 pub(crate) use self::encrypted::{TLS_ALERT, TLS_HANDSHAKE};
 pub(crate) use self::open_sockets::OpenSockets;
 use self::socket::Socket;
+use crate::provisional::ProvisionalAuth;
 
 /// A connection, accepted or dialled. No other type reads from a socket or writes to one. With TLS,
 /// written bytes may stay in a buffer until the stream is flushed.
@@ -28,6 +29,8 @@ pub struct Stream {
     transport: Transport,
     /// On a dialled stream, when its login has to be repeated.
     pub(crate) renew_session_at: Option<tokio::time::Instant>,
+    /// Set if the peer connected before the credentials were current.
+    pub(crate) provisional: Option<ProvisionalAuth>,
 }
 
 enum Transport {
@@ -48,7 +51,7 @@ impl Stream {
     }
 
     fn over(transport: Transport) -> Stream {
-        Stream { unread: Bytes::new(), transport, renew_session_at: None }
+        Stream { unread: Bytes::new(), transport, renew_session_at: None, provisional: None }
     }
 
     /// Performs the server's side of a TLS handshake on a stream from which nothing was read.
@@ -150,6 +153,10 @@ impl DetachedStream {
 
 impl AsyncRead for Stream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if self.provisional.as_ref().is_some_and(|auth| auth.outcome() == Some(false)) {
+            let why = "the credentials changed while this node was down: the peer has to authenticate again";
+            return Poll::Ready(Err(io::Error::new(io::ErrorKind::ConnectionAborted, why)));
+        }
         if !self.unread.is_empty() {
             let length = self.unread.len().min(buf.remaining());
             buf.put_slice(&self.unread[..length]);

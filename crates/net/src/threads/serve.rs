@@ -144,6 +144,7 @@ async fn begin(
 ) -> Result<(Stream, Identity), End> {
     let security = &listener.security;
     let (mut principal, mut previous) = (security.default_principal(), None);
+    let provisional = security.provisional.clone().filter(|auth| auth.outcome().is_none());
     if let Some(tls) = &security.tls {
         let mut first = [0];
         if stream.peek(&mut first).await? == 0 {
@@ -153,6 +154,9 @@ async fn begin(
         if previous.is_none() {
             if let Some(pending) = &pending {
                 pending.set_silent(false);
+            }
+            if provisional.is_none() {
+                tls.wait_until_current().await;
             }
             let (tls, names_user) = (tls.clone(), security.sasl.is_none());
             let handshake = listener.handshakes.run(async move {
@@ -166,6 +170,7 @@ async fn begin(
         }
     }
     let mut identity = Identity::new(peer, principal, listener.metrics.clone());
+    (stream.provisional, identity.provisional) = (provisional.clone(), provisional);
     if previous.is_some() {
         identity.uses_previous_protocol();
     }

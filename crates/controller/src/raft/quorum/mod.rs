@@ -3,6 +3,7 @@
 //! `election` replaces a dead leader quickly, `distance` adapts the timings to controllers that are
 //! far apart, and `description` asks other controllers about themselves.
 
+pub(super) mod catch_up;
 pub(super) mod description;
 mod distance;
 mod election;
@@ -23,6 +24,7 @@ use raftsman_types::{BrokerId, Counter};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
+use self::catch_up::CatchUp;
 use crate::config::{ControllerConfig, RaftTimings};
 use crate::raft::network::NetworkFactory;
 use crate::raft::network::address_book::AddressBook;
@@ -52,6 +54,7 @@ pub(crate) struct Quorum {
     pub(super) peers: Arc<Peers>,
     pub(super) feed: Arc<MetadataFeed>,
     pub(super) contacts: Arc<Contacts>,
+    pub(super) catch_up: CatchUp,
     pub authorizer: Authorizer,
     pub(super) first_users: ScramUsers,
     /// Leaders that this controller has elected although they may lack committed records.
@@ -144,6 +147,7 @@ impl Quorum {
             peers,
             feed: storage.feed,
             contacts,
+            catch_up: CatchUp::new(),
             authorizer: config.authorizer.clone(),
             first_users: config.defaults.first_users.clone(),
             changing_voters: tokio::sync::Mutex::default(),

@@ -1,0 +1,43 @@
+//! Passes the metadata to the controller's listener, which authenticates and authorizes with it.
+
+use std::sync::Arc;
+
+use raftsman_metadata::MetadataImage;
+
+use crate::config::KafkaClients;
+use crate::raft::Quorum;
+
+/// Publishes the stored image immediately. The returned future publishes every image from the
+/// catch-up on, and decides whether connections from before it stay open.
+pub(crate) fn publish_metadata(quorum: Arc<Quorum>, clients: KafkaClients) -> impl Future<Output = ()> {
+    let KafkaClients { security, publish, .. } = clients;
+    let stored = quorum.feed().image();
+    let tls = security.tls.map(|tls| (tls.config(), tls));
+    publish(stored.clone());
+    async move {
+        quorum.wait_until_caught_up().await;
+        let mut versions = quorum.feed().watch_version();
+        let current = quorum.feed().image();
+        let mut are_valid = security.sasl.is_none() || keeps_credentials(&stored, &current);
+        drop(stored);
+        publish(current);
+        let resolving = async {
+            if let Some((initial, tls)) = &tls {
+                tls.wait_until_current().await;
+                are_valid &= Arc::ptr_eq(initial, &tls.config());
+            }
+            security.provisional.inspect(|auth| auth.resolve(are_valid));
+        };
+        let publishing = async {
+            while versions.changed().await.is_ok() {
+                publish(quorum.feed().image());
+            }
+        };
+        tokio::join!(resolving, publishing);
+    }
+}
+
+fn keeps_credentials(stored: &MetadataImage, current: &MetadataImage) -> bool {
+    stored.scram_users.iter().all(|(user, credential)| current.scram_users.get(user) == Some(credential))
+        && stored.tokens == current.tokens
+}

@@ -1,0 +1,78 @@
+//! Whether a controller has applied everything that was committed before its start.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use openraft::raft::AppendEntriesRequest;
+use raftsman_metadata::MetadataImage;
+use tokio::sync::{Notify, watch};
+
+use super::Quorum;
+use crate::raft::types::TypeConfig;
+
+pub(in crate::raft) struct CatchUp {
+    /// The log index that has to be applied; `u64::MAX` until a leader is known.
+    target: AtomicU64,
+    target_changed: Notify,
+    is_complete: watch::Sender<bool>,
+}
+
+impl CatchUp {
+    pub fn new() -> CatchUp {
+        CatchUp {
+            target: AtomicU64::new(u64::MAX),
+            target_changed: Notify::new(),
+            is_complete: watch::Sender::new(false),
+        }
+    }
+
+    /// The target that a leader's request implies. A leader knows the commit index only after it has
+    /// committed an entry of its own term.
+    pub fn target_of(request: &AppendEntriesRequest<TypeConfig>) -> Option<u64> {
+        let committed = request.leader_commit.filter(|id| id.leader_id.term == request.vote.leader_id.term)?;
+        // After a restart, the commit index that the leader has stored may be behind its log.
+        let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
+        Some(committed.index.max(last.map_or(0, |id| id.index)))
+    }
+
+    pub fn offer_target(&self, index: u64) {
+        if index < self.target.fetch_min(index, Ordering::AcqRel) {
+            self.target_changed.notify_one();
+        }
+    }
+}
+
+impl Quorum {
+    /// Runs until this controller has caught up.
+    pub async fn track_catch_up(self: Arc<Quorum>) {
+        let (catch_up, mut metrics) = (&self.catch_up, self.metrics());
+        loop {
+            metrics.mark_unchanged();
+            if self.state().leads_in_term.is_some() {
+                catch_up.offer_target(metrics.borrow().last_log_index.unwrap_or(0));
+            }
+            if metrics.borrow().last_applied.is_some_and(|id| id.index >= catch_up.target.load(Ordering::Acquire)) {
+                return self.set_caught_up();
+            }
+            tokio::select! {
+                changed = metrics.changed() => if changed.is_err() { return },
+                () = catch_up.target_changed.notified() => {}
+            }
+        }
+    }
+
+    pub fn set_caught_up(&self) {
+        self.catch_up.is_complete.send_replace(true);
+    }
+
+    pub async fn wait_until_caught_up(&self) {
+        // The sender lives as long as the quorum.
+        let _ = self.catch_up.is_complete.subscribe().wait_for(|is_complete| *is_complete).await;
+    }
+
+    /// The image for authorization. It is empty, and so grants nothing, until this controller has
+    /// caught up.
+    pub fn current_image(&self) -> MetadataImage {
+        if *self.catch_up.is_complete.borrow() { self.feed.image() } else { MetadataImage::default() }
+    }
+}
