@@ -180,3 +180,27 @@ fn topics_that_were_being_created_when_all_nodes_were_killed_become_available() 
     load.wait_for_acks(100, PATIENCE);
     load.stop_and_check();
 }
+
+#[test]
+fn partitions_on_a_disk_that_was_not_mounted_return_with_it() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    let [first, second, away] = DIRECTORIES.map(|name| cluster.nodes[0].directory().join(name));
+    cluster.nodes[0].set("log.dirs", &format!("{},{}", first.display(), second.display()));
+    cluster.start_nodes();
+    cluster.tools().create_topic("orders", PARTITIONS as usize, 1);
+    let load = cluster.load("orders", PARTITIONS);
+    load.wait_for_acks(300, PATIENCE);
+    let node = &mut cluster.nodes[0];
+    node.stop(PATIENCE);
+    let on_first = replicas(&first, "orders");
+    std::fs::rename(&second, &away).expect("a directory can be renamed");
+    node.start();
+    node.wait_for_line(&["orders-", "log directory that is missing", "mount the disk"]);
+    node.stop(PATIENCE);
+    assert_eq!((replicas(&first, "orders"), replicas(&second, "orders")), (on_first, Vec::new()));
+    std::fs::remove_dir_all(&second).expect("the mount point was formatted");
+    std::fs::rename(&away, &second).expect("a directory can be renamed");
+    node.start();
+    cluster.tools().wait_until_in_sync("orders", 1);
+    load.stop_and_check();
+}

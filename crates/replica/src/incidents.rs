@@ -52,6 +52,7 @@ pub(crate) enum Incident {
     SetAside,
     Lost,
     NeverCreated,
+    DirectoryMissing,
 }
 
 impl Incident {
@@ -59,7 +60,9 @@ impl Incident {
         match self {
             Incident::JoinedIsr(_) | Incident::Truncated { committed: false, .. } | Incident::Deleted(_) => Level::INFO,
             Incident::LeftIsr { cause: STOPS, too_few: false, .. } => Level::INFO,
-            Incident::LeaderEpochFarBehindLog | Incident::Lost | Incident::NoBucket => Level::ERROR,
+            Incident::LeaderEpochFarBehindLog | Incident::Lost | Incident::DirectoryMissing | Incident::NoBucket => {
+                Level::ERROR
+            }
             _ => Level::WARN,
         }
     }
@@ -67,8 +70,7 @@ impl Incident {
     fn line(&self, partitions: &str) -> String {
         match self {
             Incident::LeftIsr { broker, cause, too_few } => {
-                let effect =
-                    if *too_few { "; fewer than min.insync.replicas are left, so acks=all is refused" } else { "" };
+                let effect = if *too_few { BELOW_MIN_ISR } else { "" };
                 format!("broker {broker} left the in-sync replicas of {partitions}: {cause}{effect}")
             }
             Incident::JoinedIsr(broker) => {
@@ -82,9 +84,7 @@ impl Incident {
                  unclean election or a restored backup, are lost"
             ),
             Incident::Truncated { leader, committed: false } => {
-                format!(
-                    "truncated the logs of {partitions}: their leader, broker {leader}, does not have these records"
-                )
+                format!("truncated the logs of {partitions}: their leader, broker {leader}, lacks these records")
             }
             Incident::Restarted { leader } => format!(
                 "emptied the logs of {partitions} to copy them again: their leader, broker {leader}, has deleted or compacted \
@@ -128,6 +128,10 @@ impl Incident {
             Incident::Lost => {
                 format!("the replicas of {partitions} are lost, and their records: this broker registers without them")
             }
+            Incident::DirectoryMissing => format!(
+                "the replicas of {partitions} are in a log directory that is missing, and there is no leader to copy from: mount \
+                 the disk, check log.dirs and restart the broker; an unclean leader election gives up their records"
+            ),
             Incident::NeverCreated => {
                 format!("the replicas of {partitions} were never created: this broker registers without them")
             }
@@ -135,6 +139,7 @@ impl Incident {
     }
 }
 
+const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is refused";
 /// The cause of [`Incident::LeftIsr`] that needs no warning.
 pub(crate) const STOPS: &str = "it is stopping";
 /// The cause of [`Incident::LeftIsr`] if neither the leader nor the metadata knows a better one.

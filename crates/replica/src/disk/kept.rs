@@ -26,6 +26,10 @@ impl KeptReplicas {
         self.replicas.lock().contains_key(&at)
     }
 
+    pub fn get(&self, at: TopicIdPartition) -> Option<KeptPartition> {
+        self.replicas.lock().get(&at).copied()
+    }
+
     pub fn is_empty(&self) -> bool {
         self.replicas.lock().is_empty()
     }

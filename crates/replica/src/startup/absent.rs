@@ -61,6 +61,10 @@ impl ReplicaManager {
                 continue;
             }
             let name = TopicPartition { topic: topic.name.clone(), partition: at.partition };
+            if self.awaits_directory(state) {
+                self.inner.core.incident(Incident::DirectoryMissing, || name.to_string());
+                continue;
+            }
             let is_counted_on = state.leader == Some(me) || state.isr.contains(&me) || state.elr.contains(&me);
             let has_existed = image.is_undeleted(at);
             if absent.incomplete.contains(&name) && !has_existed {
@@ -105,12 +109,22 @@ impl ReplicaManager {
             self.inner.absent.in_failed_directory.lock().insert(at);
             return true;
         }
+        if self.awaits_directory(state) {
+            return true;
+        }
         if relies_on_old_files(image, at, state, self.inner.core.me()) {
             self.inner.absent.files_lost.lock().insert(at);
             return true;
         }
         let missing = self.inner.absent.missing.lock();
         missing.gone.contains(&at) || missing.never_made.contains(&at)
+    }
+
+    /// Whether the replica is in a log directory that this broker has started without, and cannot be
+    /// copied from a leader.
+    fn awaits_directory(&self, state: &PartitionImage) -> bool {
+        let recorded = recorded_directory(state, self.inner.core.me()).filter(|id| *id != DirectoryId::ZERO);
+        state.leader.is_none() && recorded.is_some_and(|id| self.inner.directories.iter().all(|own| own.id != id))
     }
 
     /// Reports a replica that cannot be created because its log directory, or every one, has failed

@@ -1,6 +1,7 @@
 //! Opens the manager with all its replicas, and closes it.
 
 mod absent;
+mod duplicates;
 mod leftover_copies;
 pub(crate) mod opening;
 pub(crate) mod parallel_map;

@@ -5,6 +5,7 @@ mod cluster;
 mod cold_reads;
 mod deleted_topics;
 mod deleting;
+mod duplicates;
 mod failed_directories;
 mod faults;
 mod full_disk;

@@ -5,7 +5,9 @@ use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use super::fencing::elect_leaderless;
 use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender};
-use crate::decide::partitions::election::{Election, Target, change_between, directory_of, partitions_where, without};
+use crate::decide::partitions::election::{
+    Election, Target, change_between, directory_of, is_in_missing_directory, partitions_where, without,
+};
 
 /// Reports in which log directories a broker has its replicas.
 #[derive(Debug, Clone, PartialEq)]
@@ -24,8 +26,7 @@ pub struct DirectoryAssignment {
 
 /// Removes replicas in directories that went offline from ISR and ELR. A failed directory often
 /// works again after a restart. So the last leader remains recorded (KIP-966); otherwise a
-/// partition whose other replicas are gone could never get a leader again. Only a directory that is
-/// missing when its broker registers, while none has failed, is known to be lost.
+/// partition whose other replicas are gone could never get a leader again.
 pub(in crate::decide) fn offline(
     situation: &Situation<'_>,
     broker: BrokerReference,
@@ -71,6 +72,10 @@ pub(in crate::decide) fn assign(
                 true => withdrawn(situation, &draft, &topic, at.partition, before, request.sender),
                 false => before.as_ref().clone(),
             };
+            if is_in_missing_directory(situation.image, before, id) {
+                // This is another copy than the one that led.
+                after.last_known_leader.take_if(|leader| *leader == id);
+            }
             if let Some(recorded) = after.directories.get_mut(index) {
                 *recorded = assignment.directory;
             }

@@ -13,7 +13,9 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationI
 
 use crate::decide::context::{Decision, Draft, Liveness, RequestError, Situation, refusal};
 use crate::decide::partitions::deleted::held_by;
-use crate::decide::partitions::election::{Election, Target, change_between, directory_of, partitions_where, without};
+use crate::decide::partitions::election::{
+    Election, Target, change_between, directory_of, only_directory, partitions_where, without,
+};
 
 const MAX_LISTENERS: usize = 64;
 const MAX_DIRECTORIES: usize = 1024;
@@ -63,6 +65,8 @@ enum ReplicaState {
     Kept,
     /// It may lack the last records, or cannot be accessed.
     Unsure,
+    /// Its directory is missing, and may return.
+    Detached,
     /// It lacks records.
     Lost,
 }
@@ -232,7 +236,7 @@ fn withdraw_replicas(
         let mut wanted = Target { isr: without(&before.isr, id), ..Target::default() };
         match replica_state {
             ReplicaState::Kept => {}
-            ReplicaState::Unsure => wanted.unsure.push(id),
+            ReplicaState::Unsure | ReplicaState::Detached => wanted.unsure.push(id),
             ReplicaState::Lost => wanted.lost.push(id),
         }
         let image = draft.image();
@@ -254,7 +258,7 @@ fn withdraw_replicas(
             ReplicaState::Kept => false,
             // The last one stays, as the last known leader of a live partition does.
             ReplicaState::Unsure => state.holders().len() > 1,
-            ReplicaState::Lost => true,
+            ReplicaState::Detached | ReplicaState::Lost => true,
         };
         if is_dropped {
             draft.push(MetadataRecord::DropHolder { at, broker: id });
@@ -288,8 +292,12 @@ fn replica_state(
     } else {
         !is_there(&known)
     };
-    if losses.damaged.contains(&at) || (directory_is_gone && !some_failed) {
+    if losses.damaged.contains(&at) {
         return ReplicaState::Lost;
+    }
+    if directory_is_gone && !some_failed {
+        // Without the directory's id, its return could not be recognized.
+        return if known == DirectoryId::ZERO { ReplicaState::Lost } else { ReplicaState::Detached };
     }
     if directory_is_gone || losses.missing.contains(&at) {
         return ReplicaState::Unsure;
@@ -310,17 +318,16 @@ fn replica_state(
 }
 
 /// Records the directory of the broker's replica if it is certain. A directory that may only have
-/// failed stays recorded, so that the replica is not created again in another one.
+/// failed stays recorded, so that the replica is not created again in another one. So does a
+/// missing one while there is no leader to copy from: the replica can lead again if it returns.
 fn record_directory(partition: &mut PartitionImage, request: &RegisterBroker) {
     if request.offline_directories > 0 {
         return;
     }
     let Some(at) = partition.replicas.iter().position(|id| *id == request.broker) else { return };
     let Some(directory) = partition.directories.get_mut(at) else { return };
-    if !request.directories.contains(directory) {
-        *directory = match request.directories.as_slice() {
-            [only] => *only,
-            _ => DirectoryId::ZERO,
-        };
+    let is_awaited = partition.leader.is_none() && *directory != DirectoryId::ZERO;
+    if !request.directories.contains(directory) && !is_awaited {
+        *directory = only_directory(&request.directories);
     }
 }

@@ -46,6 +46,9 @@ impl Election<'_> {
         after.isr.clone_from(&wanted.isr);
         after.elr = self.eligible(topic, before, &after.isr, wanted);
         self.elect(topic, before, &mut after, wanted);
+        if before.leader.is_none() && after.leader.is_some() {
+            self.forget_missing_directories(&mut after);
+        }
         change_between(topic, partition, before, &after)
     }
 
@@ -103,7 +106,10 @@ impl Election<'_> {
         let can_serve = |id: BrokerId| (self.acceptable)(id) && self.reaches(before, id);
         let last_resort = last_known.filter(|id| can_serve(*id) && after.elr.is_empty());
         let anyone = || before.replicas.iter().copied().find(|id| unclean && can_serve(*id));
-        if let Some(leader) = last_resort.or_else(anyone) {
+        let can_start_empty =
+            |id: BrokerId| (self.acceptable)(id) && is_in_missing_directory(self.draft.image(), before, id);
+        let empty = || before.replicas.iter().copied().find(|id| unclean && can_start_empty(*id));
+        if let Some(leader) = last_resort.or_else(anyone).or_else(empty) {
             after.elr.clear();
             self.elect_alone(topic, after, leader);
             after.recovery_state = RecoveryState::Recovering;
@@ -145,6 +151,16 @@ impl Election<'_> {
     fn reaches(&self, partition: &PartitionImage, id: BrokerId) -> bool {
         let directory = directory_of(partition, id).unwrap_or(DirectoryId::ZERO);
         self.draft.image().broker(id).is_none_or(|broker| broker.reaches(directory))
+    }
+
+    /// Once a partition has a leader, replicas whose directories are missing are created again.
+    fn forget_missing_directories(&self, partition: &mut PartitionImage) {
+        let image = self.draft.image();
+        for (index, id) in partition.replicas.clone().into_iter().enumerate() {
+            if let Some(broker) = image.broker(id).filter(|_| is_in_missing_directory(image, partition, id)) {
+                partition.directories[index] = only_directory(&broker.directories);
+            }
+        }
     }
 
     /// Elects a leader from outside the ISR. It becomes the only member.
@@ -217,4 +233,23 @@ pub(in crate::decide) fn without(members: &[BrokerId], broker: BrokerId) -> Vec<
 pub(in crate::decide) fn directory_of(partition: &PartitionImage, broker: BrokerId) -> Option<DirectoryId> {
     let at = partition.replicas.iter().position(|id| *id == broker)?;
     partition.directories.get(at).copied()
+}
+
+/// Whether the broker has registered without the directory of its replica, and without a failed one.
+/// The disk was removed or replaced, or is not mounted.
+pub(in crate::decide) fn is_in_missing_directory(
+    image: &MetadataImage,
+    partition: &PartitionImage,
+    id: BrokerId,
+) -> bool {
+    let known = image.broker(id).zip(directory_of(partition, id));
+    known.is_some_and(|(broker, directory)| broker.offline_directories.is_empty() && !broker.reaches(directory))
+}
+
+/// The directory of a new replica on a broker with these directories. Zero if the broker has a choice.
+pub(in crate::decide) fn only_directory(directories: &[DirectoryId]) -> DirectoryId {
+    match directories {
+        [only] => *only,
+        _ => DirectoryId::ZERO,
+    }
 }

@@ -1,0 +1,149 @@
+//! Chooses between copies of one replica in several log directories. They are left by a disk that
+//! has returned, or by a crash at the end of a move. A copy is deleted only if the chosen one has all
+//! its records; otherwise it is renamed to `-stray`.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_log::dir::KeptPartition;
+use raftsman_metadata::PartitionImage;
+use raftsman_replication::epochs::LogComparison;
+use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
+
+use crate::ReplicaManager;
+use crate::disk::recorded_directory;
+use crate::partition::Partition;
+use crate::partition::directory::Directory;
+use crate::settings::CurrentImage;
+
+enum Candidate {
+    Open(Arc<Partition>),
+    /// Its topic was deleted when its directory was last in use.
+    Kept(Arc<Directory>, KeptPartition),
+}
+
+impl ReplicaManager {
+    /// Leaves one copy of each replica, apart from future replicas.
+    pub(super) fn resolve_duplicates(&self, image: &CurrentImage) {
+        let core = &self.inner.core;
+        for (at, mut candidates) in self.duplicates() {
+            let state = image.partition(at).or(image.deleted_partition(at));
+            let chosen = candidates.swap_remove(choose(&candidates, state.map(|state| &**state), core.me()));
+            self.inner.partitions.write().remove(&at);
+            if let Candidate::Open(replica) = &chosen {
+                self.inner.moves.forget(replica);
+                replica.set_copied(false);
+                replica.set_settings(&image.settings(at.topic_id, &core.config));
+                self.inner.partitions.write().insert(at, Arc::clone(replica));
+            }
+            candidates.iter().for_each(|other| self.put_away(other, &chosen));
+        }
+    }
+
+    fn duplicates(&self) -> BTreeMap<TopicIdPartition, Vec<Candidate>> {
+        let mut found: BTreeMap<TopicIdPartition, Vec<Candidate>> = BTreeMap::new();
+        for copy in self.inner.moves.copies().into_iter().filter(|copy| !copy.is_future()) {
+            found.entry(copy.at).or_default().push(Candidate::Open(copy));
+        }
+        for directory in self.inner.directories.iter() {
+            for kept in directory.kept.list(None).into_iter().filter_map(|at| directory.kept.get(at)) {
+                found.entry(kept.at).or_default().push(Candidate::Kept(Arc::clone(directory), kept));
+            }
+        }
+        found.retain(|at, candidates| {
+            candidates.extend(self.inner.partitions.read().get(at).cloned().map(Candidate::Open));
+            candidates.len() > 1
+        });
+        found
+    }
+
+    fn put_away(&self, other: &Candidate, chosen: &Candidate) {
+        let (core, directory, path) = (&self.inner.core, other.directory(), [other.path()]);
+        let (is_redundant, offsets) = (chosen.contains(other), other.offsets());
+        match other {
+            Candidate::Open(copy) => {
+                copy.end_copy();
+                self.inner.moves.forget(copy);
+            }
+            Candidate::Kept(_, kept) => {
+                directory.kept.take(kept.at);
+            }
+        }
+        if directory.is_offline() {
+            return;
+        }
+        let used = format!("{} (offsets {:?})", chosen.path().display(), chosen.offsets());
+        if is_redundant {
+            tracing::warn!(
+                "a replica is in two log directories: {used} is used and has all records of {}, which is deleted",
+                path[0].display()
+            );
+            directory.retire(core, &path, Duration::ZERO);
+            return;
+        }
+        match directory.files.set_strays_aside(&path) {
+            Ok(renamed) => tracing::error!(
+                "a replica is in two log directories: {used} is used, and {} (offsets {offsets:?}) is kept because it may have \
+                 other records; compare them with kafka-dump-log",
+                renamed[0].display()
+            ),
+            Err(error) => directory.fail(core, &error),
+        }
+    }
+}
+
+/// The index of the copy to use: the one in the directory that the metadata names, unless a longer
+/// one has all its records.
+fn choose(candidates: &[Candidate], state: Option<&PartitionImage>, me: BrokerId) -> usize {
+    let longest = (0..candidates.len()).max_by_key(|index| candidates[*index].offsets().end).unwrap_or(0);
+    let directory = state.and_then(|state| recorded_directory(state, me));
+    let Some(recorded) = candidates.iter().position(|candidate| Some(candidate.directory().id) == directory) else {
+        return longest;
+    };
+    // As a follower, the longer copy would lose whatever the leader lacks.
+    let may_follow = state.is_some_and(|state| state.holders().iter().any(|id| *id != me));
+    if !may_follow && candidates[longest].extends(&candidates[recorded]) { longest } else { recorded }
+}
+
+impl Candidate {
+    fn directory(&self) -> &Arc<Directory> {
+        match self {
+            Candidate::Open(replica) => replica.directory(),
+            Candidate::Kept(directory, _) => directory,
+        }
+    }
+
+    fn path(&self) -> PathBuf {
+        match self {
+            Candidate::Open(replica) => replica.path(),
+            Candidate::Kept(directory, kept) => directory.files.kept_path(kept),
+        }
+    }
+
+    fn offsets(&self) -> Range<Offset> {
+        match self {
+            Candidate::Open(replica) => replica.log_end().start..replica.log_end().end,
+            Candidate::Kept(_, kept) => kept.log_start_offset..kept.log_end_offset,
+        }
+    }
+
+    /// Whether `other` is empty, or the leader epochs prove that it is a prefix of this log.
+    fn contains(&self, other: &Candidate) -> bool {
+        if other.offsets().is_empty() {
+            return true;
+        }
+        let (Candidate::Open(own), Candidate::Open(other)) = (self, other) else { return false };
+        let end = other.log_end();
+        end.last_epoch != LeaderEpoch::NONE
+            && own.compare_with(end).is_ok_and(|it| matches!(it.logs, LogComparison::Agree))
+    }
+
+    /// Whether this log continues `other` without bringing back records that were deleted there.
+    fn extends(&self, other: &Candidate) -> bool {
+        let (own, others) = (self.offsets(), other.offsets());
+        own.end > others.end && (others.is_empty() || own.start >= others.start) && self.contains(other)
+    }
+}
