@@ -36,7 +36,7 @@ impl WriteBehind {
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
         let journalled = journalled.inspect_err(|error| turn.journal_failed(error)).ok()?;
         let replicas = inner.partitions.read();
-        // The others have been deleted.
+        // The others have been deleted, or are being closed under the journal pin.
         turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
         Some(turn)
     }
@@ -45,10 +45,13 @@ impl WriteBehind {
     pub fn step(&mut self) -> bool {
         // Half of the files, so that the flushes have the others.
         let has_room = self.unsynced.len() < self.directory.flushed_together_max() / 2;
+        // Read before `is_offline`: a failed close takes the directory offline, then drops the pin.
+        let is_pinned = self.directory.journal_pin.try_lock().is_none();
         let has_worked = match () {
             () if self.directory.is_offline() => return false,
             () if has_room && !self.unwritten.is_empty() => self.write_some(),
             () if !self.unsynced.is_empty() => self.sync(),
+            () if is_pinned => false,
             () => {
                 match self.directory.files.journal().release() {
                     Ok(()) => self.schedule_rest(),

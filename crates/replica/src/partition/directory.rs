@@ -29,6 +29,9 @@ pub(crate) struct Directory {
     pub files: LogDirectory,
     pub flushes: FlushQueue<Arc<Partition>>,
     pub turns: TurnSchedule,
+    /// Locked while replicas are closed for a later undelete. The journal is not released meanwhile,
+    /// because it may have the only copy of their last records.
+    pub journal_pin: Mutex<()>,
     pub disk: DiskWatch,
     /// What its checkpoint files contain, if this process has written them.
     pub checkpointed: Mutex<Option<CheckpointedOffsets>>,
@@ -73,6 +76,7 @@ impl Directory {
             files,
             flushes: FlushQueue::default(),
             turns: TurnSchedule::default(),
+            journal_pin: Mutex::default(),
             disk: DiskWatch::new(core.config.disk_patience),
             checkpointed: Mutex::default(),
             checkpoint_queued: AtomicBool::new(false),

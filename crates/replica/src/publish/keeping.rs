@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::MutexGuard;
 use raftsman_log::dir::KeptPartition;
 use raftsman_log::{FlushTicket, Log, LogError};
 use raftsman_types::{Offset, PartitionEpoch, TopicId, TopicIdPartition, TopicPartition};
@@ -15,7 +16,7 @@ use raftsman_types::{Offset, PartitionEpoch, TopicId, TopicIdPartition, TopicPar
 use crate::ReplicaManager;
 use crate::bookkeeping::absent::relies_on_old_files;
 use crate::disk::kept::give_up;
-use crate::disk::log_sync_error;
+use crate::disk::{log_sync_error, recorded_directory};
 use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::directory::Directory;
@@ -43,10 +44,45 @@ impl ReplicaManager {
         self.inner.directories.iter().any(|directory| directory.kept.has(at))
     }
 
+    /// Whether the replica in `directory`, which ends at `log_end`, is the source that an interrupted
+    /// move left behind: the metadata names another directory, which keeps at least as many records.
+    fn is_superseded(
+        &self,
+        at: TopicIdPartition,
+        directory: &Directory,
+        log_end: Offset,
+        image: &CurrentImage,
+    ) -> bool {
+        let state = image.deleted_partition(at).or(image.partition(at));
+        let recorded = state.and_then(|state| recorded_directory(state, self.inner.core.me()));
+        let other = self.inner.directories.iter().find(|other| Some(other.id) == recorded && other.id != directory.id);
+        other.and_then(|other| other.kept.get(at)).is_some_and(|kept| kept.log_end_offset >= log_end)
+    }
+
+    /// Renames the open replicas that a kept one supersedes.
+    pub(super) fn set_superseded_aside(&self, image: &CurrentImage) {
+        let open = self.partitions().into_iter().filter(|at| self.is_kept(*at)).filter_map(|at| self.partition(at));
+        let superseded = open.filter(|open| self.is_superseded(open.at, open.directory(), open.log_end().end, image));
+        self.set_strays_aside(superseded.map(|replica| replica.at).collect());
+    }
+
+    /// Ends replicas. The journals keep their records until the returned pins are dropped.
+    pub(crate) fn end_and_pin_journals(
+        &self,
+        replicas: impl Iterator<Item = TopicIdPartition>,
+    ) -> (Vec<Arc<Partition>>, Vec<MutexGuard<'_, ()>>) {
+        let pins = self.inner.directories.iter().map(|directory| directory.journal_pin.lock()).collect();
+        (self.end(replicas.inspect(|at| self.inner.absent.forget(*at))), pins)
+    }
+
     /// Closes replicas and renames their folders. Those whose files cannot be completed for lack of
     /// space or file descriptors are deleted.
     pub(super) fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
-        let (core, ended) = (&self.inner.core, self.end(replicas.inspect(|at| self.inner.absent.forget(*at))));
+        let mut replicas = replicas.peekable();
+        if replicas.peek().is_none() {
+            return;
+        }
+        let (core, (ended, _pins)) = (&self.inner.core, self.end_and_pin_journals(replicas));
         ended.iter().for_each(|replica| {
             replica.incident(Incident::Deleted("their topics were deleted; the files are kept for a while"))
         });
@@ -106,7 +142,8 @@ impl ReplicaManager {
         at: TopicIdPartition,
         image: &CurrentImage,
     ) -> Option<(TopicPartition, KeptPartition)> {
-        let topic = image.topic(at.topic_id).filter(|_| directory.kept.has(at) && self.partition(at).is_none())?;
+        directory.kept.get(at).filter(|kept| !self.is_superseded(at, directory, kept.log_end_offset, image))?;
+        let topic = image.topic(at.topic_id).filter(|_| self.partition(at).is_none())?;
         topic.partition(at.partition).filter(|state| state.has_replica(self.inner.core.me()))?;
         let (files, name) = (&directory.files, TopicPartition { topic: topic.name.clone(), partition: at.partition });
         let exists = |path| files.file_system().exists(path).unwrap_or(true);

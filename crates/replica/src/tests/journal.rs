@@ -69,6 +69,20 @@ fn the_journal_keeps_what_cannot_be_written_to_the_segment() {
 }
 
 #[test]
+fn the_journal_keeps_the_records_of_a_deleted_replica_until_it_is_closed() {
+    // The deletion begins before the journal's turn, or at one of its steps.
+    for steps in 0..10 {
+        let mut broker = journalled();
+        (0..steps).for_each(|_| broker.settle());
+        let manager = broker.replicas.manager().clone();
+        let _closing = manager.end_and_pin_journals([super::cluster::AT].into_iter());
+        wait_for_turn(&mut broker);
+        broker.restart(true);
+        broker.check(&format!("after {steps} steps"), "/a");
+    }
+}
+
+#[test]
 fn a_move_needs_no_room_for_journalled_records_on_the_old_disk() {
     let mut broker = journalled();
     broker.writes_behind = false;
