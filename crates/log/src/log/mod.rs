@@ -15,6 +15,7 @@ mod record_times;
 mod recovery;
 mod relocation;
 mod retention;
+mod sequence_restart;
 mod stored_batches;
 mod swap_recovery;
 mod timestamps;

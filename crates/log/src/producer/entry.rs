@@ -90,6 +90,10 @@ impl ProducerEntry {
     /// Records an appended data batch, received at `seen_at` (ms since 1970).
     pub(crate) fn append(&mut self, header: &BatchHeader, seen_at: i64) {
         self.adopt_epoch(header.producer_epoch);
+        if header.base_sequence == 0 && self.last_sequence() != i32::MAX {
+            // The leader has accepted a restart of the sequence.
+            self.batches.clear();
+        }
         if header.base_sequence != NO_SEQUENCE {
             if self.batches.len() == BATCHES_PER_PRODUCER {
                 self.batches.remove(0);

@@ -102,6 +102,10 @@ impl ProducerState {
         self.producers.get(&id)
     }
 
+    pub(crate) fn forget_batches(&mut self, id: ProducerId) {
+        self.producers.entry(id).and_modify(|entry| entry.batches.clear());
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.producers.len()
     }

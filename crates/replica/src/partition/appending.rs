@@ -31,7 +31,10 @@ impl Partition {
         let state = self.state.lock();
         let leadership = self.writable_epoch(&state, acks)?;
         check_origin(&state.log, leadership.0, origin, &records)?;
-        self.write(state, acks, leadership, now, |log, epoch| log.append_as_leader(records, epoch, now))
+        self.write(state, acks, leadership, now, |log, epoch| {
+            log.allow_sequence_restart(&records, epoch, || self.core.image().is_undeleted(self.at))?;
+            log.append_as_leader(records, epoch, now)
+        })
     }
 
     /// Appends the marker that ends a producer's transaction. A coordinator on this broker passes

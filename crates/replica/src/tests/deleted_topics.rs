@@ -2,15 +2,16 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use raftsman_log::dir::LogDirectory;
-use raftsman_log::fs::{FileSystem, OpenMode};
+use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, OpenMode};
 use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
 use raftsman_tiering::{Bucket, MemoryBucket};
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition, Uuid, WallTime};
 
-use super::cluster::{AT, Cluster, batch};
-use super::moving_directories::broker::{A, Broker, create_topic};
+use super::cluster::{AT, Cluster, await_condition, batch, idempotent_batch};
+use super::moving_directories::broker::{A, Broker, STEPS_MAX, create_topic};
 use crate::{Acks, AppendOrigin, Clock, RemoteConfig, SystemClock};
 
 const OTHER: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([8; 16])), partition: 0 };
@@ -75,6 +76,83 @@ fn every_record_comes_back_whenever_the_power_fails() {
         }
         broker.check(&cuts.to_string(), "/a");
     }
+}
+
+#[test]
+fn every_record_comes_back_after_a_power_cut_at_each_step_of_delete_and_undelete() {
+    for skip in 0.. {
+        let mut broker = with_records();
+        // A longer log with a later start has the name that the topic comes back under.
+        broker.change(|image| create_topic(image, OTHER, "other", A));
+        broker.settle();
+        broker.replicas.manager().append(OTHER, batch(&["x"; 20]), Acks::All, AppendOrigin::Client).unwrap();
+        broker.settle();
+        broker.replicas.manager().delete_records(OTHER, 5).unwrap();
+        broker.produce("journalled");
+        broker.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::PowerCut });
+        broker.change(|image| delete(image, AT.topic_id));
+        broker.change(|image| delete(image, OTHER.topic_id));
+        broker.change(|image| undelete(image, "other"));
+        broker.settle();
+        let has_failed = broker.fs.disarm();
+        for _ in 0..2 {
+            broker.restart(true);
+            assert_eq!(broker.values(), broker.acked, "after {skip} changes");
+        }
+        if !has_failed {
+            return assert!(skip > 10);
+        }
+    }
+}
+
+#[test]
+fn the_source_of_an_interrupted_move_does_not_come_back_instead_of_the_replica() {
+    for (misses_delete, misses_undelete) in [(false, false), (false, true), (true, false), (true, true)] {
+        let mut broker = with_records();
+        broker.move_to("/b").unwrap();
+        assert!((0..STEPS_MAX).any(|_| {
+            broker.settle();
+            broker.replicas.step_move() && broker.place() == Path::new("/b")
+        }));
+        broker.produce("only in the new directory");
+        match misses_delete {
+            true => delete(&mut broker.image, AT.topic_id),
+            false => broker.change(|image| delete(image, AT.topic_id)),
+        }
+        assert_eq!(folders(&broker), ["orders-0"]);
+        if misses_undelete {
+            undelete(&mut broker.image, "orders");
+        }
+        broker.restart(true);
+        if !misses_undelete {
+            broker.change(|image| undelete(image, "orders"));
+        }
+        broker.settle();
+        assert_eq!(broker.values(), broker.acked, "{misses_delete} {misses_undelete}");
+    }
+}
+
+#[test]
+fn new_records_with_sequences_from_before_the_deletion_are_not_duplicates() {
+    let mut broker = Broker::start();
+    let append = |broker: &mut Broker, batch| {
+        let appended = broker.replicas.manager().append(AT, batch, Acks::All, AppendOrigin::Client);
+        broker.settle();
+        appended.map(|appended| appended.base_offset).ok()
+    };
+    let [old, new] = ["old", "new"].map(|value| [0, 1].map(|sequence| idempotent_batch(9, sequence, value)));
+    assert_eq!(old.clone().map(|batch| append(&mut broker, batch)), [Some(0), Some(1)]);
+    broker.change(|image| delete(image, AT.topic_id));
+    broker.change(|image| undelete(image, "renamed"));
+    broker.settle();
+    assert_eq!(old.map(|batch| append(&mut broker, batch)), [Some(0), Some(1)], "retries are duplicates");
+    assert_eq!(append(&mut broker, new[1].clone()), None);
+    assert_eq!(append(&mut broker, new[0].clone()), Some(2));
+    broker.restart(true);
+    assert_eq!(new.clone().map(|batch| append(&mut broker, batch)), [Some(2), Some(3)]);
+    broker.replicas.manager().delete_records(AT, 4).unwrap();
+    broker.change_partition(|partition| partition.leader_epoch = partition.leader_epoch.next());
+    assert_eq!(new.map(|batch| append(&mut broker, batch)), [Some(2), Some(3)], "so are retries of deleted records");
 }
 
 #[test]
@@ -188,7 +266,10 @@ fn the_way_back_to_kafka_removes_kept_replicas() {
 #[test]
 fn the_lowest_live_broker_empties_abandoned_folders_after_the_delay_and_no_others() {
     static BUCKET: LazyLock<Arc<MemoryBucket>> = LazyLock::new(Arc::default);
-    let cluster = Cluster::configured(2, 1, |config| config.remote = Some(RemoteConfig::new(BUCKET.clone())));
+    let cluster = Cluster::configured(2, 1, |config| {
+        config.remote =
+            Some(RemoteConfig { task_interval: Duration::from_millis(10), ..RemoteConfig::new(BUCKET.clone()) })
+    });
     let (long_ago, now) = (WallTime(0), SystemClock::start().wall());
     cluster.controller.change(|image| {
         image.cluster_id = Some("c".into());
@@ -198,6 +279,11 @@ fn the_lowest_live_broker_empties_abandoned_folders_after_the_delay_and_no_other
     let keys = [OTHER.topic_id, THIRD.topic_id, unknown].map(|id| format!("c/{id}/0/a.log"));
     keys.iter().for_each(|key| cluster.block_on(1, BUCKET.put(key, Vec::new())).unwrap());
     assert_eq!(cluster.block_on(2, cluster.manager(2).empty_abandoned_folders()), []);
-    assert_eq!(cluster.block_on(1, cluster.manager(1).empty_abandoned_folders()), [OTHER.topic_id]);
+    let backup = "c/backups/0000000000000-0-0.snapshot";
+    let empty = || cluster.block_on(1, cluster.manager(1).empty_abandoned_folders());
+    cluster.block_on(1, BUCKET.put(backup, Vec::new())).unwrap();
+    assert_eq!(empty(), [], "a backup from before the deletion is listed");
+    cluster.block_on(1, BUCKET.delete(vec![backup.to_owned()])).unwrap();
+    await_condition("the folder is emptied", || empty() == [OTHER.topic_id]);
     assert_eq!(keys.map(|key| BUCKET.objects().contains_key(&key)), [false, true, true]);
 }

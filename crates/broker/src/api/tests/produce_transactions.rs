@@ -75,6 +75,9 @@ async fn markers_end_transactions_and_each_partition_has_its_answer() {
         let partitions = topics.flat_map(|topic| topic.partitions);
         partitions.map(|partition| ErrorCode::from_code(partition.error_code)).collect::<Vec<_>>()
     };
+    let mut for_deleted_topic = marker(1, 1, 3, &["orders"]);
+    for_deleted_topic.topics[0].topic_id = raftsman_types::Uuid([99; 16]);
+    assert_eq!(write(vec![for_deleted_topic], 2).await, [ErrorCode::UnknownTopicId]);
     let same_epoch = marker(1, 0, 3, &["orders"]);
     assert_eq!(write(vec![same_epoch.clone()], 2).await, [ErrorCode::InvalidProducerEpoch], "it is not bumped");
     // Version 1 does not say how epochs count.

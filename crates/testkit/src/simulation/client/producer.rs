@@ -65,6 +65,7 @@ struct QueuedBatch {
     sequence: i32,
     first_value: u64,
     count: u64,
+    created: SimTime,
     expires: SimTime,
     in_flight: Option<u64>,
     was_sent: bool,
@@ -161,6 +162,7 @@ impl Producer {
             sequence,
             first_value,
             count,
+            created: context.env.now(),
             expires,
             in_flight: None,
             was_sent: false,
@@ -263,7 +265,7 @@ impl Producer {
     }
 
     fn send_batch(&mut self, index: usize, at: TopicIdPartition, leader: i32, context: &mut ClientContext<'_>) -> bool {
-        let bytes = self.encode(&self.queue[index], context);
+        let bytes = self.encode(&self.queue[index]);
         let request = ClientRequest::Produce { at, acks: self.setup.acks, batch: bytes, transaction: None };
         let sent = self.connections.ask(leader, request, self.setup.request_timeout, context.env);
         let Some(correlation) = sent else { return false };
@@ -277,7 +279,7 @@ impl Producer {
         true
     }
 
-    fn encode(&self, batch: &QueuedBatch, context: &mut ClientContext<'_>) -> Bytes {
+    fn encode(&self, batch: &QueuedBatch) -> Bytes {
         let builder = BatchBuilder::new(Compression::None);
         let mut builder = match self.producer_id {
             Some(id) => builder.producer(ProducerId(id), ProducerEpoch(0), batch.sequence),
@@ -285,7 +287,7 @@ impl Producer {
         };
         // A retry must have the same bytes.
         let padding = (batch.first_value % 7) as usize * 12;
-        let timestamp = 1_767_225_600_000 + (context.env.now().0 / 1000) as i64;
+        let timestamp = 1_767_225_600_000 + (batch.created.0 / 1000) as i64;
         for value in batch.first_value..batch.first_value + batch.count {
             let mut bytes = crate::simulation::history::value(self.setup.id, value);
             let key = format!("key {}", value % KEYS);

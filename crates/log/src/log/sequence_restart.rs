@@ -1,0 +1,65 @@
+//! Producers that restart their sequence numbers in an undeleted topic.
+//!
+//! Clients count sequences by topic name. A topic that is undeleted under another name is new to
+//! them, but its log remembers their batches, and would discard the new ones as duplicates.
+
+use raftsman_records::{BATCH_HEADER_BYTES, BatchHeader};
+use raftsman_types::{LeaderEpoch, Offset};
+
+use super::Log;
+use crate::error::{AppendError, ReadError};
+
+impl Log {
+    /// Prepares the append of a client's batch. If the topic was undeleted, and the producer's last
+    /// batch is from before the leader's `epoch`, the producer may restart at sequence 0, and only a
+    /// batch with the same records counts as a duplicate.
+    ///
+    /// # Errors
+    /// Storage, or `OutOfOrderSequence` for new records with a used sequence other than 0.
+    pub fn allow_sequence_restart(
+        &mut self,
+        batch: &[u8],
+        epoch: LeaderEpoch,
+        is_undeleted: impl FnOnce() -> bool,
+    ) -> Result<(), AppendError> {
+        let Ok(header) = BatchHeader::parse(batch) else { return Ok(()) };
+        let (producer_id, got) = (header.producer_id, header.base_sequence);
+        let Some(entry) = self.producers.get(producer_id).filter(|entry| entry.epoch == header.producer_epoch) else {
+            return Ok(());
+        };
+        if entry.last_data_offset().is_none_or(|last| self.epoch_of(last) == Some(epoch)) || !is_undeleted() {
+            return Ok(());
+        }
+        // Decides if the earlier records are gone: a restart begins at 0, with newer records.
+        let is_likely_retry = got != 0 || header.max_timestamp <= entry.last_timestamp;
+        match entry.duplicate_of(&header) {
+            Some(earlier)
+                if self.has_records_of(earlier.first_offset(), &header, batch)?.unwrap_or(is_likely_retry) => {}
+            _ if got == 0 => self.producers.forget_batches(producer_id),
+            Some(_) => return Err(AppendError::OutOfOrderSequence { producer_id, expected: 0, got }),
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Whether the batch at `offset` has the same records as `batch`. `None` if it was deleted,
+    /// compacted or damaged.
+    fn has_records_of(&self, offset: Offset, header: &BatchHeader, batch: &[u8]) -> Result<Option<bool>, AppendError> {
+        let stored = match self.read(offset, 1, self.log_end_offset, true) {
+            Ok(read) => read.chunks.concat(),
+            Err(ReadError::OutOfRange { .. } | ReadError::Damaged { .. }) => return Ok(None),
+            Err(ReadError::Storage(error)) => return Err(error.into()),
+        };
+        let is_intact = |earlier: &BatchHeader| {
+            earlier.base_offset == offset
+                && earlier.record_count == header.record_count
+                && !earlier.has_delete_horizon()
+        };
+        // Some clients set new timestamps in a retry. At sequence 0, a duplicate is better than a loss.
+        let ignores_time = header.base_sequence != 0;
+        Ok(BatchHeader::parse(&stored).ok().filter(is_intact).map(|earlier| {
+            (ignores_time || earlier.is_log_append_time() || earlier.base_timestamp == header.base_timestamp)
+                && stored.get(BATCH_HEADER_BYTES..earlier.size_in_bytes()) == batch.get(BATCH_HEADER_BYTES..)
+        }))
+    }
+}
