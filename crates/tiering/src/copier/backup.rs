@@ -114,7 +114,8 @@ impl<L: Leader> Round<'_, L> {
         let digest = self.digest().await?;
         let is_outdated = compacted_upto > digest.compacted_upto.max(start);
         Ok(match policy.is_compacted {
-            true => is_bloated || (is_outdated && bytes <= SMALL_LOG_BYTES),
+            // A copy by release e4909e7 has no `compacted_upto`, and may lack keys.
+            true => is_bloated || (is_outdated && (bytes <= SMALL_LOG_BYTES || digest.compacted_upto == 0)),
             // No later compaction would remove the obsolete records from a restored or tiered log.
             false => is_outdated || digest.was_compactable,
         })

@@ -1,7 +1,7 @@
 use raftsman_metadata::RemoteLogUse;
 use raftsman_tiering::{Bucket, Copier, SnapshotName, is_incomplete};
 
-use crate::leader::{ListLeader, State, at_once};
+use crate::leader::{DELAY_MS, ListLeader, State, at_once};
 
 /// A log of three records that is not tiered, after its first backup.
 fn backed_up(adjust: impl FnOnce(&mut State)) -> (ListLeader, Copier) {
@@ -34,6 +34,15 @@ fn compaction_during_an_upload_never_commits_a_mixture_of_two_states() {
         assert_eq!(leader.offsets(&leader.remote()).unwrap(), [1, 2, 4, 6, 7]);
         assert!(!leader.state.lock().is_paused);
     }
+}
+
+#[test]
+fn the_delay_of_a_replaced_backup_begins_after_the_upload() {
+    let (leader, mut copier) = backed_up(|state| state.is_compacted = true);
+    let replaced = leader.remote();
+    leader.state.lock().during_put = Some(|state| state.now_ms += DELAY_MS);
+    leader.after(&mut copier, |state| (state.end, state.removed) = (5, [3].into())).unwrap();
+    assert_eq!((leader.remote().end, leader.offsets(&replaced).unwrap()), (5, vec![0, 1, 2]));
 }
 
 #[test]

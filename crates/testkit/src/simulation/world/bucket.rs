@@ -95,7 +95,7 @@ impl World {
                 if log.map(|log| (log.usage, log.next_offset())) != usage.map(|usage| (usage, end)) {
                     return Some(format!("{at} ends at {end}, and the bucket has {log:?} for {usage:?}"));
                 }
-                let leftover = self.observer.remote_logs.leftover(at, log, &self.env.bucket.objects)?;
+                let leftover = self.observer.remote_logs.leftover(at, log, end, &self.env.bucket.objects)?;
                 Some(format!("{at}: the bucket still has {leftover}"))
             })
         })

@@ -223,12 +223,23 @@ impl RemoteLogs {
     }
 
     /// An object of a partition that should have been deleted by now, if there is one.
-    pub fn leftover(&self, at: TopicIdPartition, log: Option<&RemoteLog>, bucket: &MemoryBucket) -> Option<String> {
+    pub fn leftover(
+        &self,
+        at: TopicIdPartition,
+        log: Option<&RemoteLog>,
+        end: Offset,
+        bucket: &MemoryBucket,
+    ) -> Option<String> {
         let folder = Folder::new(CLUSTER_ID, at);
         let needed = log.and_then(|log| open(bucket, at, log).ok()).map(|stored| stored.objects()).unwrap_or_default();
         let needed: BTreeSet<String> = needed.iter().map(|(name, _)| folder.key(name)).collect();
         let keys = at_once(bucket.list(folder.path())).unwrap_or_default();
         let mut unneeded = keys.iter().filter(|key| !needed.contains(*key)).map(|key| (key, &self.objects[key]));
+        // After an unclean election, a piece beyond the log's end may be the only copy of its records.
+        let offset_in = |key: &str| key.strip_suffix(".log")?.rsplit('/').next()?.split('-').next()?.parse().ok();
+        if unneeded.clone().any(|(key, _)| offset_in(key) >= Some(end)) {
+            return None;
+        }
         unneeded.find(|(_, object)| object.usage != ObjectUse::Unnoticed).map(|leftover| format!("{leftover:?}"))
     }
 }
