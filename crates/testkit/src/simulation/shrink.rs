@@ -65,6 +65,7 @@ fn candidates(scenario: &Scenario) -> Vec<Scenario> {
     less(&|s| s.transactional = s.transactional.saturating_sub(1));
     less(&|s| s.share_groups = s.share_groups.saturating_sub(1));
     less(&|s| s.reshapes = false);
+    less(&|s| s.reconfigures = false);
     less(&|s| s.living = false);
     less(&|s| s.topics = 1);
     less(&|s| s.partitions = 1);

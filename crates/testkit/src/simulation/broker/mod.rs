@@ -49,6 +49,7 @@ use self::transactions::TransactionCoordinator;
 use super::environment::Environment;
 use super::environment::event::{ClientRequest, ConnectionId, EndEvent, Endpoint, Event, Frame, NodeTimer};
 use super::environment::time::{NodeClock, SimTime};
+use super::scenario::topics::DESTRUCTIVE_DEFAULTS;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
@@ -84,6 +85,7 @@ impl BrokerSetup {
             replica_lag_time_max: self.replica_lag_time_max,
             checkpoint_interval: if self.living { Duration::from_millis(300) } else { Duration::from_secs(2) },
             retention_check_interval: if self.living { Duration::from_millis(700) } else { Duration::from_secs(7) },
+            file: Arc::new(DESTRUCTIVE_DEFAULTS.map(|(key, value)| (key.to_owned(), value.to_owned())).into()),
             tail_cache_bytes: 1 << 20,
             // More threads would make runs nondeterministic.
             recovery_threads: 1,

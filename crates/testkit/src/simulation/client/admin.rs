@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use raftsman_controller::decide::{BrokerReference, Forwarded, KafkaRequest, Request};
+use raftsman_metadata::TopicSource;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
@@ -41,6 +42,7 @@ pub(crate) struct Admin {
     /// How many topics one request creates.
     creates_at_once: usize,
     churns: bool,
+    reconfigures: bool,
     throttles: bool,
     moves: bool,
     /// Whether `durability` may change, too.
@@ -63,6 +65,7 @@ impl Admin {
             // Transactions and share groups need several topics before they can begin.
             creates_at_once: if scenario.transactional + scenario.share_groups > 0 { usize::MAX } else { 1 },
             churns: scenario.administers,
+            reconfigures: scenario.reconfigures,
             throttles: scenario.throttles,
             moves: scenario.moves,
             written: scenario.written,
@@ -116,9 +119,23 @@ impl Admin {
             self.topics.iter().filter(|plan| !self.connections.topics().any(|(known, _, _)| *known == plan.name));
         let missing: Vec<TopicPlan> = missing.take(self.creates_at_once).cloned().collect();
         let request = match missing.first() {
+            Some(plan)
+                if self.reconfigures
+                    && let Some(request) = undelete(&plan.name, context) =>
+            {
+                request
+            }
             Some(_) if !self.connections.view.brokers.is_empty() => create(missing, self.written),
             None if self.topics[0].tiering == Tiering::Switched && !context.faults_over && context.env.one_in(3) => {
                 configure(TOPIC, &self.topics[0].name, "remote.storage.enable", &context.env.one_in(2).to_string())
+            }
+            None if self.reconfigures && !context.faults_over && context.env.one_in(2) => {
+                let name = &self.topics[0].name;
+                match context.env.between(0, 5) {
+                    0 => delete(name),
+                    1 | 2 => configure(TOPIC, name, "cleanup.policy", "compact"),
+                    _ => configure(TOPIC, name, "cleanup.policy", "delete"),
+                }
             }
             None if self.churns && !context.faults_over && context.env.one_in(3) => match self.churn(context) {
                 Some(request) => request,
@@ -142,11 +159,7 @@ impl Admin {
         let TopicPlan { name, partitions, .. } = context.env.choose(&self.topics[..self.changeable]).cloned()?;
         let known = self.connections.topics().find(|(known, _, _)| **known == name).map(|(_, _, count)| count)?;
         match context.env.between(0, 6) {
-            0 => {
-                let topics = vec![DeleteTopicState { name: Some(name.into()), ..Default::default() }];
-                let request = DeleteTopicsRequest { topics, ..Default::default() };
-                Some(forwarded(6, KafkaRequest::DeleteTopics(request)))
-            }
+            0 => Some(delete(&name)),
             1 if known < PARTITIONS_MAX => {
                 let topic = CreatePartitionsTopic { name: name.into(), count: known as i32 + 1, assignments: None };
                 let request = CreatePartitionsRequest { topics: vec![topic], ..Default::default() };
@@ -225,6 +238,27 @@ fn create(plans: Vec<TopicPlan>, written: bool) -> Request {
     let topics = plans.into_iter().map(|plan| creatable(plan, written)).collect();
     let request = CreateTopicsRequest { topics, ..Default::default() };
     forwarded(7, KafkaRequest::CreateTopics(request))
+}
+
+fn delete(name: &str) -> Request {
+    let topics = vec![DeleteTopicState { name: Some(Str::copy_from(name)), ..Default::default() }];
+    forwarded(6, KafkaRequest::DeleteTopics(DeleteTopicsRequest { topics, ..Default::default() }))
+}
+
+/// Undeletes the last topic of this name. Sometimes `None`, so that a topic whose files are lost is
+/// created again.
+fn undelete(name: &str, context: &mut ClientContext<'_>) -> Option<Request> {
+    let deleted = context.observer.newest_image()?.deleted_topics.values().filter(|kept| *kept.topic.name == *name);
+    let last = deleted.max_by_key(|kept| kept.deleted_at).filter(|_| !context.env.one_in(5))?;
+    let config = |(key, value): (String, String)| CreatableTopicConfig { name: key.into(), value: Some(value.into()) };
+    let topics = vec![CreatableTopic {
+        name: Str::copy_from(name),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments: Vec::new(),
+        configs: TopicSource::Deleted(last.topic.id).to_entries().into_iter().map(config).collect(),
+    }];
+    Some(forwarded(7, KafkaRequest::CreateTopics(CreateTopicsRequest { topics, ..Default::default() })))
 }
 
 fn creatable(plan: TopicPlan, written: bool) -> CreatableTopic {

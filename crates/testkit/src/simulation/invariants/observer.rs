@@ -204,7 +204,13 @@ impl Observer {
     }
 
     /// Checks a broker's replicas after a step.
-    pub fn broker_stepped(&mut self, node: i32, replicas: &SteppedReplicas, time: SimTime) -> Checked {
+    pub fn broker_stepped(
+        &mut self,
+        node: i32,
+        replicas: &SteppedReplicas,
+        published: &MetadataImage,
+        time: SimTime,
+    ) -> Checked {
         if !self.without_power.is_empty() && replicas.broker_epoch() != BrokerEpoch::NONE {
             self.without_power.remove(&node);
         }
@@ -222,8 +228,19 @@ impl Observer {
                 continue;
             }
             offsets_in_order::check(node, at, before.map(|seen| &seen.inspection), &now)?;
+            let swapped = before.filter(|seen| seen.inspection.swaps != now.swaps && seen.inspection.cuts == now.cuts);
+            let held = Vec::from_iter(
+                swapped.into_iter().flat_map(|seen| seen.held.range(now.log_start_offset..)).map(|(offset, _)| *offset),
+            );
             self.check_start(node, at, &now, replicas)?;
             self.replica_changed(node, at, now, replicas)?;
+            if self
+                .replicas
+                .get(&(node, at))
+                .is_some_and(|seen| held.iter().any(|offset| !seen.held.contains_key(offset)))
+            {
+                compaction::check_policy(node, replicas.broker_epoch(), at, published)?;
+            }
         }
         Ok(())
     }

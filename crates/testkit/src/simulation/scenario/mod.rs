@@ -42,6 +42,9 @@ pub struct Scenario {
     pub reshapes: bool,
     /// Whether topics come and go and settings change.
     pub administers: bool,
+    /// Whether the first topic's compaction is turned off and on, and the topic is deleted and
+    /// undeleted. No seed chooses this by itself.
+    pub reconfigures: bool,
     /// Whether partitions are moved to other brokers.
     pub moves: bool,
     /// Whether brokers have two log directories and move replicas between them.
@@ -120,6 +123,7 @@ impl Scenario {
             producers: rng.random_range(1..4),
             consumers: rng.random_range(1..3),
             moves: false,
+            reconfigures: false,
             directories: StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0007).random_range(0..3) == 0,
             administers: rng.random_range(0..3) == 0,
             written,
@@ -148,7 +152,7 @@ impl fmt::Display for Scenario {
         write!(
             f,
             "seed={} brokers={} controllers={} topics={} partitions={} producers={} consumers={} groups={} members={} transactional={} copiers={} share_groups={} reshapes={} living={} throttles={} unclean={} outlives_controllers={} administers={} moves={} directories={} written={} \
-             tiered={} backups={} bucket_fails={} stormy_ms={} fault_interval_ms={} faults_max={} faults={}",
+             reconfigures={} tiered={} backups={} bucket_fails={} stormy_ms={} fault_interval_ms={} faults_max={} faults={}",
             self.seed,
             self.brokers,
             self.controllers,
@@ -170,6 +174,7 @@ impl fmt::Display for Scenario {
             self.moves,
             self.directories,
             self.written,
+            self.reconfigures,
             self.tiered,
             self.backups,
             self.bucket_fails,
@@ -212,6 +217,7 @@ impl FromStr for Scenario {
                 "unclean" => scenario.unclean = parse(key, value)?,
                 "outlives_controllers" => scenario.outlives_controllers = parse(key, value)?,
                 "administers" => scenario.administers = parse(key, value)?,
+                "reconfigures" => scenario.reconfigures = parse(key, value)?,
                 "moves" => scenario.moves = parse(key, value)?,
                 "directories" => scenario.directories = parse(key, value)?,
                 "written" => scenario.written = parse(key, value)?,
@@ -258,6 +264,7 @@ mod tests {
             reshapes: true,
             administers: true,
             moves: true,
+            reconfigures: true,
             directories: true,
             living: true,
             throttles: true,

@@ -2,6 +2,10 @@ use std::sync::Arc;
 
 use crate::simulation::environment::Environment;
 
+/// The brokers' defaults. Every topic overrides them, so a replica that acts on them breaks a rule.
+pub(crate) const DESTRUCTIVE_DEFAULTS: [(&str, &str); 2] =
+    [("log.cleanup.policy", "compact,delete"), ("log.retention.ms", "1")];
+
 /// A topic that clients create, and create again after each deletion.
 #[derive(Debug, Clone)]
 pub(crate) struct TopicPlan {
@@ -38,7 +42,8 @@ pub(crate) enum Tiering {
 impl TopicPlan {
     /// A topic with large segments that keeps all records.
     pub fn new(name: impl Into<Arc<str>>, partitions: i32, min_insync: i32) -> TopicPlan {
-        let settings = vec![("segment.bytes".into(), "1048576".into())];
+        let settings = [("segment.bytes", "1048576"), ("cleanup.policy", "delete"), ("retention.ms", "604800000")];
+        let settings = settings.map(|(key, value)| (key.into(), value.into())).into();
         TopicPlan {
             name: name.into(),
             partitions,
@@ -58,13 +63,10 @@ impl TopicPlan {
         self.set("file.delete.delay.ms", env.between(0, 1500));
         match cleanup {
             Cleanup::All => {}
-            Cleanup::Newest => {
-                self.set("cleanup.policy", "delete");
-                match env.one_in(4) {
-                    true => self.set("retention.ms", env.between(500, 8000)),
-                    false => self.set("retention.bytes", env.between(300, 4000)),
-                }
-            }
+            Cleanup::Newest => match env.one_in(4) {
+                true => self.set("retention.ms", env.between(500, 8000)),
+                false => self.set("retention.bytes", env.between(300, 4000)),
+            },
             Cleanup::Keys => {
                 self.set("cleanup.policy", "compact");
                 self.set("min.cleanable.dirty.ratio", if env.one_in(2) { "0.01" } else { "0.4" });
@@ -94,6 +96,7 @@ impl TopicPlan {
     }
 
     fn set(&mut self, key: &str, value: impl ToString) {
+        self.settings.retain(|(other, _)| **other != *key);
         self.settings.push((key.into(), value.to_string().into()));
     }
 }

@@ -99,6 +99,9 @@ impl World {
         let plan = |n| {
             let min_insync = if self.env.one_in(4) { least } else { 2 };
             let plan = TopicPlan::new(format!("t{n}"), self.scenario.partitions, min_insync);
+            if self.scenario.reconfigures && n == 0 {
+                return plan.living(Cleanup::Keys, &mut self.env);
+            }
             if self.scenario.tiered && n == 0 {
                 let cleanup = if self.env.one_in(3) { Cleanup::Newest } else { Cleanup::All };
                 let switches = self.scenario.administers && self.env.one_in(2);
@@ -452,7 +455,7 @@ impl World {
         for news in &news {
             self.observer.deletion_begun(news);
         }
-        self.observer.broker_stepped(id, process.broker.replicas(), self.env.now())?;
+        self.observer.broker_stepped(id, process.broker.replicas(), process.broker.published(), self.env.now())?;
         for news in &news {
             self.observer.deletion_done(news)?;
         }

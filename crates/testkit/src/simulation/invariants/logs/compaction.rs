@@ -2,8 +2,9 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use bytes::Bytes;
+use raftsman_metadata::{ConfigResource, MetadataImage};
 use raftsman_records::{Record, split_batches};
-use raftsman_types::{Offset, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, Offset, TopicIdPartition};
 
 use super::truth::{BatchMark, PartitionTruth};
 use crate::simulation::invariants::violation::{Checked, Violation};
@@ -66,6 +67,19 @@ pub(crate) fn check(
         }
     }
     Ok(())
+}
+
+/// Checks a broker whose compaction has just removed records: its metadata must have its current
+/// registration, and say that the topic is compacted.
+pub(crate) fn check_policy(node: i32, epoch: BrokerEpoch, at: TopicIdPartition, image: &MetadataImage) -> Checked {
+    let topic = image.topic(at.topic_id).filter(|_| image.broker_epoch(BrokerId(node)) == Some(epoch));
+    match topic.and_then(|topic| image.config(&ConfigResource::topic(&*topic.name), "cleanup.policy")) {
+        Some(policy) if policy.contains("compact") => Ok(()),
+        policy => {
+            let what = format!("{at}: broker {node} compacts, and its current cleanup.policy is {policy:?}");
+            Err(Violation::new("CompactionFollowsPolicy", what))
+        }
+    }
 }
 
 #[cfg(test)]
