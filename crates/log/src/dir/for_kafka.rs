@@ -35,7 +35,8 @@ impl LogDirectory {
         self.replay_journal(&self.partitions()?)?;
         self.clear_replicas_without_id()?;
         // Kafka cannot parse the shortened names of deleted replicas of topics with long names.
-        self.remove_all_retired()?;
+        let kept = self.remove_all_retired()?;
+        self.set_strays_aside(&kept)?;
         self.hide_strays()?;
         self.recover_logs()?;
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))

@@ -98,12 +98,12 @@ impl LogDirectory {
         Ok(retired)
     }
 
-    /// Removes all deleted partitions at once, also the kept ones.
-    pub(super) fn remove_all_retired(&self) -> Result<(), DirectoryError> {
-        let kept: Vec<_> = self.retired_partitions()?.iter().filter_map(|path| KeptPartition::of_path(path)).collect();
-        if !kept.is_empty() {
-            self.give_up_partitions(&kept)?;
-        }
-        self.retired_partitions()?.iter().try_for_each(|retired| self.remove_retired(retired, usize::MAX).map(drop))
+    /// Removes all deleted partitions at once, except for the kept ones, whose paths it returns. Only
+    /// current metadata can tell whether their topics have been undeleted.
+    pub(super) fn remove_all_retired(&self) -> Result<Vec<PathBuf>, DirectoryError> {
+        let (kept, retired): (Vec<_>, Vec<_>) =
+            self.retired_partitions()?.into_iter().partition(|path| KeptPartition::of_path(path).is_some());
+        retired.iter().try_for_each(|retired| self.remove_retired(retired, usize::MAX).map(drop))?;
+        Ok(kept)
     }
 }

@@ -38,7 +38,7 @@ pub enum DirectoryError {
     InUse { path: PathBuf },
     #[error(
         "the disk has no room for the {bytes} bytes of acknowledged records in the journal: free that much and start again; \
-         do not remove the files raftsman-journal-*: {source}"
+         the folders kept_* belong to topics that were deleted; do not remove the files raftsman-journal-*: {source}"
     )]
     NoRoomForJournal { bytes: u64, source: StorageError },
     /// A file in the directory is invalid, or storage failed.

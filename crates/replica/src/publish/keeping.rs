@@ -16,7 +16,7 @@ use raftsman_types::{Offset, PartitionEpoch, TopicId, TopicIdPartition, TopicPar
 use crate::ReplicaManager;
 use crate::bookkeeping::absent::relies_on_old_files;
 use crate::disk::kept::give_up;
-use crate::disk::{log_sync_error, recorded_directory};
+use crate::disk::log_sync_error;
 use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::directory::Directory;
@@ -42,28 +42,6 @@ impl ReplicaManager {
 
     pub(crate) fn is_kept(&self, at: TopicIdPartition) -> bool {
         self.inner.directories.iter().any(|directory| directory.kept.has(at))
-    }
-
-    /// Whether the replica in `directory`, which ends at `log_end`, is the source that an interrupted
-    /// move left behind: the metadata names another directory, which keeps at least as many records.
-    fn is_superseded(
-        &self,
-        at: TopicIdPartition,
-        directory: &Directory,
-        log_end: Offset,
-        image: &CurrentImage,
-    ) -> bool {
-        let state = image.deleted_partition(at).or(image.partition(at));
-        let recorded = state.and_then(|state| recorded_directory(state, self.inner.core.me()));
-        let other = self.inner.directories.iter().find(|other| Some(other.id) == recorded && other.id != directory.id);
-        other.and_then(|other| other.kept.get(at)).is_some_and(|kept| kept.log_end_offset >= log_end)
-    }
-
-    /// Renames the open replicas that a kept one supersedes.
-    pub(super) fn set_superseded_aside(&self, image: &CurrentImage) {
-        let open = self.partitions().into_iter().filter(|at| self.is_kept(*at)).filter_map(|at| self.partition(at));
-        let superseded = open.filter(|open| self.is_superseded(open.at, open.directory(), open.log_end().end, image));
-        self.set_strays_aside(superseded.map(|replica| replica.at).collect());
     }
 
     /// Ends replicas. The journals keep their records until the returned pins are dropped.
@@ -142,8 +120,7 @@ impl ReplicaManager {
         at: TopicIdPartition,
         image: &CurrentImage,
     ) -> Option<(TopicPartition, KeptPartition)> {
-        directory.kept.get(at).filter(|kept| !self.is_superseded(at, directory, kept.log_end_offset, image))?;
-        let topic = image.topic(at.topic_id).filter(|_| self.partition(at).is_none())?;
+        let topic = image.topic(at.topic_id).filter(|_| directory.kept.has(at) && self.partition(at).is_none())?;
         topic.partition(at.partition).filter(|state| state.has_replica(self.inner.core.me()))?;
         let (files, name) = (&directory.files, TopicPartition { topic: topic.name.clone(), partition: at.partition });
         let exists = |path| files.file_system().exists(path).unwrap_or(true);

@@ -76,7 +76,6 @@ impl ReplicaManager {
             topic.zip(self.partition(*at)).is_some_and(|(topic, replica)| topic.name != replica.topic)
         };
         let may_return = |at: &TopicIdPartition| image.deleted_partition(*at).is_some() || is_renamed(at);
-        self.set_superseded_aside(image);
         self.keep(self.partitions().into_iter().filter(may_return), image);
         let (known, strays): (Vec<_>, _) = self.partitions().into_iter().partition(|at| image.partition(*at).is_some());
         self.set_strays_aside(strays);

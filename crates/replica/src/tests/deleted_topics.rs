@@ -255,12 +255,30 @@ fn the_oldest_topic_is_given_up_before_a_write_is_refused() {
 }
 
 #[test]
-fn the_way_back_to_kafka_removes_kept_replicas() {
+fn a_full_disk_at_startup_does_not_cost_a_topic_that_was_undeleted_meanwhile() {
+    let mut broker = with_records();
+    let records = broker.values();
+    broker.change(|image| delete(image, AT.topic_id));
+    let deleted = broker.image.clone();
+    undelete(&mut broker.image, "orders");
+    broker.reopen(false);
+    broker.replay(&MetadataImage::default(), &deleted);
+    broker.fs.set_capacity(Some(100));
+    broker.replicas.manager().inner.directories[0].check_space();
+    assert!(!broker.replicas.manager().full_directories().is_empty());
+    broker.fs.set_capacity(None);
+    broker.register();
+    assert_eq!(broker.values(), records);
+}
+
+/// The topic may have been undeleted while the broker was down.
+#[test]
+fn the_way_back_to_kafka_hides_kept_replicas() {
     let mut broker = with_records();
     broker.change(|image| delete(image, AT.topic_id));
     broker.fs.kill();
     LogDirectory::open(Arc::new(broker.fs.clone()), "/a").unwrap().prepare_for_kafka().unwrap();
-    assert_eq!(folders(&broker), [""; 0]);
+    assert_eq!(folders(&broker), ["__cluster_metadata-1.strays-future"]);
 }
 
 #[test]
