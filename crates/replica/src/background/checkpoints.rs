@@ -40,11 +40,18 @@ impl EarlyCheckpoints {
     pub fn write_due(&mut self, inner: &Replicas) {
         let now = inner.core.now();
         if self.due_at().is_some_and(|due| due <= now) {
-            let replicas = inner.replicas_and_copies();
-            self.directories.drain(..).for_each(|directory| write_checkpoints(&directory, &replicas, &inner.core));
-            self.not_before = now + PAUSE_PER_REPLICA * u32::try_from(replicas.len()).unwrap_or(u32::MAX);
+            let replicas = checkpoint_directories(inner, &std::mem::take(&mut self.directories));
+            self.not_before = now + PAUSE_PER_REPLICA * u32::try_from(replicas).unwrap_or(u32::MAX);
         }
     }
+}
+
+/// Writes the checkpoint files of these directories. Returns the number of replicas visited.
+pub(crate) fn checkpoint_directories(inner: &Replicas, directories: &[Arc<Directory>]) -> usize {
+    let _exclusive = inner.checkpointing.lock();
+    let replicas = inner.replicas_and_copies();
+    directories.iter().for_each(|directory| write_checkpoints(directory, &replicas, &inner.core));
+    replicas.len()
 }
 
 /// Writes the checkpoint files of a directory, if its replicas' offsets have changed.

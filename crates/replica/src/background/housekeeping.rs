@@ -8,7 +8,7 @@ use raftsman_replication::FollowerConfirmation;
 use raftsman_types::MonotonicTime;
 
 use crate::ReplicaManager;
-use crate::background::checkpoints::{EarlyCheckpoints, write_checkpoints};
+use crate::background::checkpoints::{EarlyCheckpoints, checkpoint_directories};
 use crate::manager::Replicas;
 use crate::partition::core::{Core, HousekeepingWork};
 use crate::partition::fetch_stream::FetchStream;
@@ -80,10 +80,7 @@ impl Housekeeping {
             leader.tick();
         }
         if !work.checkpoints.is_empty() {
-            let replicas = inner.replicas_and_copies();
-            for directory in work.checkpoints {
-                write_checkpoints(&directory, &replicas, core);
-            }
+            checkpoint_directories(inner, &work.checkpoints);
         }
         work.first_flushes.into_iter().for_each(|directory| self.early_checkpoints.request(directory));
         self.early_checkpoints.write_due(inner);
@@ -93,8 +90,7 @@ impl Housekeeping {
             inner.directories.iter().for_each(|directory| directory.check_space());
             if core.activity.take() {
                 inner.replicas().iter().for_each(|replica| replica.flush_or_release());
-                let replicas = inner.replicas_and_copies();
-                inner.directories.iter().for_each(|directory| write_checkpoints(directory, &replicas, core));
+                checkpoint_directories(inner, &inner.directories);
             }
         }
         self.remove_retired(inner);

@@ -63,6 +63,9 @@ pub(crate) struct Replicas {
     pub record_times: RecordTimes,
     /// Locked while the set of replicas or their roles change.
     pub publishing: Mutex<PublishState>,
+    /// Locked from listing the replicas until their checkpoints are written, and during an undelete,
+    /// whose log start offsets such a write would otherwise overwrite.
+    pub checkpointing: Mutex<()>,
     pub awaited: AwaitedReplicas,
     pub stuck_writes: watch::Sender<bool>,
     pub clean_shutdown_epoch: BrokerEpoch,

@@ -102,6 +102,7 @@ impl ReplicaManager {
             if revived.is_empty() {
                 continue;
             }
+            let _exclusive = self.inner.checkpointing.lock();
             if let Err(error) = directory.files.revive_partitions(&revived) {
                 directory.fail(core, &error);
                 continue;

@@ -76,6 +76,7 @@ impl ReplicaManager {
                 memory,
                 record_times: RecordTimes::default(),
                 publishing: Mutex::default(),
+                checkpointing: Mutex::default(),
                 awaited: AwaitedReplicas::default(),
                 stuck_writes: watch::Sender::new(false),
                 clean_shutdown_epoch: opened.clean_shutdown_epoch,

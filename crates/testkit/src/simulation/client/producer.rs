@@ -109,7 +109,9 @@ impl Producer {
     fn waits_in_vain(&self, observer: &Observer) -> bool {
         let image = observer.image();
         let topic = image.topics.values().find(|topic| topic.name == self.setup.topic);
-        topic.and_then(|topic| topic.partition(self.setup.partition)).is_none_or(|state| is_leaderless_for_good(state))
+        topic
+            .and_then(|topic| topic.partition(self.setup.partition))
+            .is_none_or(|state| is_leaderless_for_good(&image, state))
     }
 
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {

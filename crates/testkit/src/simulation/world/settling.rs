@@ -33,7 +33,7 @@ impl World {
             return None;
         }
         let any_dead = self.may_be_dead()
-            && image.topics.values().any(|topic| topic.partitions.values().any(|p| is_leaderless_for_good(p)));
+            && image.topics.values().any(|topic| topic.partitions.values().any(|p| is_leaderless_for_good(&image, p)));
         let mut waiting = self.clients.iter().filter(|(_, client)| !client.is_done(&self.observer));
         if let Some((id, client)) = waiting.find(|(_, client)| !any_dead || client.knows_dead_partitions()) {
             return Some(format!("client {id} waits: {}", client.describe()));
@@ -51,7 +51,7 @@ impl World {
         for topic in image.topics.values() {
             for (partition, state) in &topic.partitions {
                 let at = TopicIdPartition { topic_id: topic.id, partition: *partition };
-                if self.may_be_dead() && is_leaderless_for_good(state) {
+                if self.may_be_dead() && is_leaderless_for_good(image, state) {
                     continue;
                 }
                 if state.leader.is_none() || state.isr.len() != state.replicas.len() {
@@ -90,7 +90,7 @@ impl World {
     }
 
     /// Whether faults may have removed every replica that could lead. After disk failures alone the
-    /// last known leader comes back, but a wiped disk makes the controller forget that leader, too.
+    /// last known leader comes back, but not if its disk is wiped.
     fn may_be_dead(&self) -> bool {
         self.scenario.faults.contains(&Fault::Wipe)
     }

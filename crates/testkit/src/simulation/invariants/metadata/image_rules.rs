@@ -44,7 +44,12 @@ fn check_partition(image: &MetadataImage, topic: &TopicImage, at: TopicIdPartiti
 }
 
 /// Whether no broker may lead a partition any more, short of an unclean election.
-pub(crate) fn is_leaderless_for_good(state: &PartitionImage) -> bool {
-    let nobody = state.leader.is_none() && state.last_known_leader.is_none();
-    nobody && state.isr.is_empty() && state.elr.is_empty()
+pub(crate) fn is_leaderless_for_good(image: &MetadataImage, state: &PartitionImage) -> bool {
+    let mut placed = state.replicas.iter().zip(&state.directories);
+    let last = placed.find(|(id, _)| Some(**id) == state.last_known_leader);
+    // A simulated disk that was wiped never returns.
+    let is_gone = last.is_none_or(|(id, directory)| {
+        image.broker(*id).is_some_and(|broker| broker.offline_directories.is_empty() && !broker.reaches(*directory))
+    });
+    is_gone && state.leader.is_none() && state.isr.is_empty() && state.elr.is_empty()
 }
