@@ -20,7 +20,7 @@ pub fn number(variable: &str, otherwise: u64) -> u64 {
 }
 
 /// The values whose names are listed in an environment variable, or all if that is not set.
-fn chosen<T: Copy>(variable: &str, all: &[(&'static str, T)]) -> Vec<T> {
+pub fn chosen<T: Copy>(variable: &str, all: &[(&'static str, T)]) -> Vec<T> {
     let Ok(wanted) = std::env::var(variable) else { return all.iter().map(|(_, value)| *value).collect() };
     let names: Vec<&str> = all.iter().map(|(name, _)| *name).collect();
     let find = |name: &str| all.iter().find(|(known, _)| *known == name).map(|(_, value)| *value);

@@ -3,13 +3,14 @@
 //!
 //! Reading order: [`fault`] (what happens to the cluster), [`workload`] (what clients do meanwhile,
 //! and what must be true afterwards), [`run`] (one fault under one workload), then [`campaign`] and
-//! [`selection`].
+//! [`selection`]. [`operator`] is a model-based test of administrative operations on the same rig.
 
 mod aims;
 mod campaign;
 mod fault;
 mod kills;
 mod nemesis;
+mod operator;
 mod run;
 mod selection;
 mod table;

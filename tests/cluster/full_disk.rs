@@ -19,10 +19,10 @@ const RECORDS: usize = 200;
 const RECORD_BYTES: usize = 100_000;
 
 /// A file system in memory, unmounted when dropped.
-struct SmallDisk(PathBuf);
+pub struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    fn mount(at: &Path, megabytes: usize) -> SmallDisk {
+    pub fn mount(at: &Path, megabytes: usize) -> SmallDisk {
         std::fs::create_dir_all(at).expect("a folder can be made");
         let size = format!("size={megabytes}m");
         let mounted = Command::new("mount").args(["-t", "tmpfs", "-o", &size, "tmpfs"]).arg(at).status();
@@ -31,13 +31,13 @@ impl SmallDisk {
     }
 
     /// Fills the disk up to `free_bytes`, as another program could.
-    fn fill(&self, free_bytes: usize) {
+    pub fn fill(&self, free_bytes: usize) {
         let volume = rustix::fs::statvfs(&self.0).expect("the disk can be asked");
         let free = (volume.f_bavail * volume.f_frsize) as usize;
         std::fs::write(self.0.join("filler"), vec![1; free - free_bytes]).expect("there is room for the filler");
     }
 
-    fn free_space(&self) {
+    pub fn free_space(&self) {
         std::fs::remove_file(self.0.join("filler")).expect("the filler is there");
     }
 }

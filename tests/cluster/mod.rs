@@ -11,7 +11,7 @@ mod dead_letters;
 mod demo;
 mod failed_directories;
 mod formation;
-mod full_disk;
+pub mod full_disk;
 mod identity;
 mod incident_log;
 mod log_dirs;

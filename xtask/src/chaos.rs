@@ -3,7 +3,7 @@
 #[derive(clap::Args)]
 #[command(args_override_self = true)]
 pub struct Arguments {
-    /// How many runs; by default one for each pair of fault and workload
+    /// How many runs; by default one for each pair of fault and workload, or one with --operator
     #[arg(long)]
     runs: Option<u64>,
     /// The faults, separated by commas; by default all
@@ -33,12 +33,22 @@ pub struct Arguments {
     /// Only measure how long clients wait after faults
     #[arg(long, overrides_with = "kills")]
     timings: bool,
+    /// Run random sequences of administrative operations, and compare the records with a model
+    #[arg(long, conflicts_with_all = ["fault", "workload", "release", "closed", "kills", "timings"])]
+    operator: bool,
+    /// With --operator: the operations, separated by commas; by default all
+    #[arg(long, requires = "operator")]
+    operation: Option<String>,
+    /// With --operator: start further runs for this long
+    #[arg(long, requires = "operator")]
+    minutes: Option<u64>,
 }
 
 /// # Errors
 /// A run failed, or an aim was missed.
 pub fn run(arguments: Arguments) -> Result<(), String> {
     let test = match (arguments.timings, arguments.kills) {
+        _ if arguments.operator => "chaos::operator::campaign",
         (true, _) => "chaos::timings::timings",
         (false, Some(_)) => "chaos::kills::kills",
         (false, None) => "chaos::campaign::campaign",
@@ -54,6 +64,8 @@ pub fn run(arguments: Arguments) -> Result<(), String> {
         ("RAFTSMAN_CHAOS_KILLS", text(arguments.kills)),
         ("RAFTSMAN_CHAOS_CLUSTERS", text(arguments.clusters)),
         ("RAFTSMAN_CHAOS_APART", text(arguments.apart)),
+        ("RAFTSMAN_CHAOS_OPERATION", arguments.operation),
+        ("RAFTSMAN_CHAOS_MINUTES", text(arguments.minutes)),
     ];
     let given: Vec<_> = variables.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?))).collect();
     crate::test::run_shown(&[test.to_owned()], &given)

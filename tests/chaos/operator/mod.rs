@@ -1,0 +1,138 @@
+//! A model-based test of operating a cluster: seeded sequences of administrative operations and
+//! faults, after each of which all records are compared with a model. Records are weeks old and the
+//! brokers' defaults are destructive, so a replica that acts on the wrong settings loses data.
+//!
+//! Reading order: [`model`] (what must be readable), [`plan`] (the steps of a seed), [`actions`] and
+//! [`machines`] (how steps are carried out), [`checks`].
+
+mod actions;
+mod checks;
+mod machines;
+mod model;
+mod plan;
+mod requests;
+mod restores;
+mod writing;
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use raftsman_testkit::{Need, require, target};
+
+use super::campaign::{chosen, number, words_of};
+use actions::Operator;
+use machines::Machines;
+use plan::{Fault, OPERATIONS, Operation, Step, plan};
+
+/// How long retention, compaction and uploads work on the result of a step before it is checked.
+/// The checks hold at any time; the pause only lets them find more.
+const BACKGROUND_WORK: Duration = Duration::from_millis(300);
+
+fn run(seed: u64, operations: &[Operation]) {
+    println!("{}", command(seed, operations));
+    let mut machines = Machines::start(if seed.is_multiple_of(2) { "delete" } else { "compact,delete" }, operations);
+    let (mut operator, began) = (Operator::new(&machines), Instant::now());
+    let result = catch_unwind(AssertUnwindSafe(|| {
+        for (index, step) in plan(seed, operations).iter().enumerate() {
+            let fault = step.fault.as_ref().map(|fault| format!(" with {fault:?}")).unwrap_or_default();
+            println!("{:6.1} s, step {index}: {:?}{fault}", began.elapsed().as_secs_f64(), step.actions);
+            take_step(step, &mut operator, &mut machines);
+        }
+    }));
+    if let Err(panic) = result {
+        let folder = target().join(format!("chaos/operator-{seed}-{}", std::process::id()));
+        machines.cluster.nodes.iter_mut().for_each(|node| node.kill());
+        let mut copy = Command::new("cp");
+        copy.arg("-a").arg(machines.folder.path()).arg(folder.join("data"));
+        match machines.cluster.keep_logs(&folder).and_then(|()| copy.status()) {
+            Ok(_) => println!("The nodes' logs and data are in {}", folder.display()),
+            Err(error) => println!("The nodes' logs and data cannot be kept: {error}"),
+        }
+        println!("Repeat the run with: {}", command(seed, operations));
+        drop(machines);
+        resume_unwind(panic);
+    }
+}
+
+fn take_step(step: &Step, operator: &mut Operator, machines: &mut Machines) {
+    step.fault.iter().for_each(|fault| machines.begin(fault));
+    std::thread::scope(|scope| {
+        let acting = scope.spawn(|| step.actions.iter().for_each(|action| operator.act(action)));
+        step.fault.iter().for_each(|fault| machines.end(fault, || acting.is_finished()));
+        acting.join().unwrap_or_else(|panic| resume_unwind(panic));
+    });
+    if let Some(Fault::AllDisksLost) = step.fault {
+        operator.restore_cluster(machines);
+    }
+    operator.settle();
+    std::thread::sleep(BACKGROUND_WORK);
+    operator.check();
+}
+
+fn command(seed: u64, operations: &[Operation]) -> String {
+    let named = operations.iter().filter_map(|operation| OPERATIONS.iter().find(|(_, known)| known == operation));
+    let command = format!("cargo xtask chaos --operator --seed {seed}");
+    match named.clone().eq(OPERATIONS) {
+        true => command,
+        false => format!("{command} --operation {}", Vec::from_iter(named.map(|(name, _)| *name)).join(",")),
+    }
+}
+
+#[test]
+#[ignore = "run by cargo xtask chaos --operator"]
+fn campaign() {
+    let mut operations = chosen("RAFTSMAN_CHAOS_OPERATION", OPERATIONS);
+    for (operation, need) in [(Operation::FullDisk, Need::Root), (Operation::ClockJump, Need::Faketime)] {
+        if operations.contains(&operation)
+            && let Err(why) = need.provide()
+        {
+            println!("left out: {operation:?}: {why}");
+            operations.retain(|other| *other != operation);
+        }
+    }
+    let (first_seed, least_runs) = (number("RAFTSMAN_CHAOS_SEED", 1), number("RAFTSMAN_CHAOS_RUNS", 1));
+    let (began, duration) = (Instant::now(), Duration::from_mins(number("RAFTSMAN_CHAOS_MINUTES", 0)));
+    let (mut runs, mut failures) = (0, Vec::new());
+    while runs < least_runs || began.elapsed() < duration {
+        let seed = first_seed + runs;
+        if let Err(panic) = catch_unwind(|| run(seed, &operations)) {
+            failures.push(format!("{}: {}", command(seed, &operations), words_of(&*panic)));
+        }
+        runs += 1;
+    }
+    println!("{runs} runs in {:.0?}", began.elapsed());
+    assert!(failures.is_empty(), "{} of {runs} runs failed:\n{}", failures.len(), failures.join("\n"));
+}
+
+#[test]
+fn restarts_after_config_changes_lose_no_record() {
+    run(2, &[Operation::EndCompaction, Operation::BrokerConfig, Operation::DeleteRecords, Operation::Transactions]);
+}
+
+#[test]
+fn moved_replicas_and_returned_disks_lose_no_record() {
+    run(4, &[Operation::MissingDisk, Operation::MoveDisk, Operation::Reassign]);
+}
+
+#[test]
+fn policy_changes_lose_no_record() {
+    run(2, &[Operation::CancelCompaction, Operation::TopicConfig, Operation::Tiering]);
+}
+
+#[test]
+fn restored_topics_are_complete() {
+    run(2, &[Operation::RestoreTopic, Operation::RestoreCluster]);
+}
+
+#[test]
+fn undeleted_topics_keep_their_transactions() {
+    run(1, &[Operation::Undelete, Operation::Recreate, Operation::Restart]);
+}
+
+#[test]
+#[ignore = "needs root and libfaketime"]
+fn full_disks_and_clock_jumps_lose_no_record() {
+    require(&[Need::Root, Need::Faketime]);
+    run(1, &[Operation::FullDisk, Operation::ClockJump, Operation::Undelete, Operation::RestoreCluster]);
+}

@@ -1,0 +1,143 @@
+//! Requests that are retried until they succeed, so that the model knows the outcome of each.
+
+use std::error::Error;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use raftsman_client::{ByPartition, Client, ClientOptions, Connection, Lane, OffsetAt, ReadRequest, TopicMetadata};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+use raftsman_records::split_batches;
+use raftsman_testkit::{Access, PATIENCE, Tools, timed_out};
+use raftsman_types::{ErrorCode, TopicPartition};
+use tokio::runtime::{Builder, Runtime};
+
+use super::model::{Content, Isolation, Records};
+
+/// The last version with topic names.
+const FETCH_VERSION: i16 = 12;
+const LIST_OFFSETS_VERSION: i16 = 3;
+/// The replica id for which followers answer ListOffsets.
+const DEBUGGING_REPLICA_ID: i32 = -2;
+const FETCH_BYTES: i32 = 1 << 20;
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
+
+pub type Attempt<T> = Result<T, Box<dyn Error>>;
+
+pub struct Requests {
+    access: Access,
+    pub tools: Tools,
+    pub runtime: Runtime,
+}
+
+pub fn partition_of(topic: &str) -> TopicPartition {
+    TopicPartition { topic: topic.into(), partition: 0 }
+}
+
+/// The result of a request for one partition.
+pub fn only<T>(results: ByPartition<T>) -> Attempt<T> {
+    Ok(results.into_values().next().ok_or("the answer has no partition")??)
+}
+
+pub async fn describe(client: &Client, topic: &str) -> Attempt<TopicMetadata> {
+    let described = client.describe_topics(Some(&[topic])).await?.topics.remove(topic);
+    Ok(described.filter(|topic| !topic.partitions.is_empty()).ok_or("the topic does not exist")?)
+}
+
+async fn list_offset(client: &Client, topic: &str, at: OffsetAt) -> Attempt<i64> {
+    Ok(only(client.list_offsets([partition_of(topic)], at).await)?.ok_or("there is no such offset")?.offset)
+}
+
+fn content(key: Option<Bytes>, value: Option<Bytes>) -> Content {
+    let text = |bytes: Bytes| String::from_utf8_lossy(&bytes).into_owned();
+    Content { key: key.map(text).unwrap_or_default(), value: value.map(text) }
+}
+
+impl Requests {
+    pub fn new(access: Access) -> Requests {
+        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().expect("a runtime starts");
+        Requests { tools: Tools::at(access.clone()), access, runtime }
+    }
+
+    pub fn client(&self, api_timeout: Duration) -> Client {
+        self.access.client(ClientOptions { api_timeout, ..ClientOptions::default() }).expect("the addresses are valid")
+    }
+
+    /// Each attempt gets a new client, without cached metadata.
+    pub fn retry<T>(&self, what: &str, attempt: impl AsyncFn(&Client) -> Attempt<T>) -> T {
+        let began = Instant::now();
+        loop {
+            match self.runtime.block_on(attempt(&self.client(PATIENCE / 4))) {
+                Ok(result) => return result,
+                Err(error) => assert!(began.elapsed() < PATIENCE, "{}: {error}", timed_out(what, PATIENCE)),
+            }
+            std::thread::sleep(RETRY_BACKOFF);
+        }
+    }
+
+    pub fn offset(&self, topic: &str, at: OffsetAt) -> i64 {
+        self.retry(&format!("the offsets of {topic}"), async |client| list_offset(client, topic, at).await)
+    }
+
+    /// Reads from the leader all that it offers, which must reach `end`.
+    pub fn read(&self, topic: &str, isolation: Isolation, end: i64) -> Records {
+        self.retry(&format!("a read of {topic} ({isolation:?}) up to offset {end}"), async |client| {
+            let (mut records, began) = (Records::new(), Instant::now());
+            let mut from = list_offset(client, topic, OffsetAt::Earliest).await?;
+            while began.elapsed() < PATIENCE / 4 {
+                let read_committed = isolation == Isolation::Committed;
+                let request = ReadRequest { from, max_bytes: FETCH_BYTES, max_wait: RETRY_BACKOFF, read_committed };
+                let read = client.read_records(&partition_of(topic), request).await?;
+                records.extend(read.records.into_iter().map(|r| (r.offset, content(r.key, r.value))));
+                from = read.next;
+                if from >= end.max(read.end) {
+                    return Ok(records);
+                }
+            }
+            Err(format!("it stops at offset {from}").into())
+        })
+    }
+
+    /// Reads what one replica has of these offsets, with `read_uncommitted` (KIP-392).
+    pub fn read_replica(&self, topic: &str, node: i32, start: i64, end: i64) -> Records {
+        self.retry(&format!("a read of {topic} on broker {node} up to offset {end}"), async |client| {
+            client.topic(topic).await?;
+            let connection = client.connection(node, Lane::Fetch).await?;
+            let (mut records, mut from) = (Records::new(), start.max(replica_start(&connection, topic).await?));
+            while from < end {
+                let answer = connection.request(&fetch(topic, from), FETCH_VERSION).await?;
+                let data = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
+                let data = data.ok_or("the answer has no partition")?;
+                let mut next = from;
+                for batch in data.records.into_iter().flat_map(|bytes| split_batches(bytes.into_contiguous(), false)) {
+                    let batch = batch?;
+                    next = batch.last_offset() + 1;
+                    for record in batch.records().filter(|_| !batch.is_control()) {
+                        let record = record?;
+                        records.insert(record.offset, content(record.key, record.value));
+                    }
+                }
+                if next <= from {
+                    return Err(format!("it stops at offset {from}: {}", ErrorCode::from_code(data.error_code)).into());
+                }
+                from = next;
+            }
+            Ok(records.split_off(&start))
+        })
+    }
+}
+
+async fn replica_start(connection: &Connection, topic: &str) -> Attempt<i64> {
+    let partitions = vec![ListOffsetsPartition { timestamp: OffsetAt::Earliest.timestamp(), ..Default::default() }];
+    let topics = vec![ListOffsetsTopic { name: Str::copy_from(topic), partitions }];
+    let request = ListOffsetsRequest { replica_id: DEBUGGING_REPLICA_ID, topics, ..Default::default() };
+    let answer = connection.request(&request, LIST_OFFSETS_VERSION).await?;
+    Ok(answer.topics.iter().flat_map(|topic| &topic.partitions).next().ok_or("the answer has no partition")?.offset)
+}
+
+fn fetch(topic: &str, fetch_offset: i64) -> FetchRequest {
+    let partitions = vec![FetchPartition { fetch_offset, partition_max_bytes: FETCH_BYTES, ..Default::default() }];
+    let topics = vec![FetchTopic { topic: Str::copy_from(topic), partitions, ..Default::default() }];
+    FetchRequest { replica_id: -1, max_wait_ms: 500, min_bytes: 1, session_epoch: -1, topics, ..Default::default() }
+}
