@@ -5,11 +5,15 @@ use std::ops::Range;
 use raftsman_testkit::simulation::{Scenario, run};
 
 fn check_all(seeds: Range<u64>) {
+    let mut undeletes = 0;
     for seed in seeds {
         let plain = Scenario { groups: 0, share_groups: 0, transactional: 0, copiers: 0, ..Scenario::from_seed(seed) };
         let scenario = Scenario { reconfigures: true, living: true, tiered: false, unclean: false, topics: 1, ..plain };
-        assert_eq!(run(&scenario, false).violation, None, "cargo xtask sim --scenario \"{scenario}\" --trace");
+        let report = run(&scenario, false);
+        assert_eq!(report.violation, None, "cargo xtask sim --scenario \"{scenario}\" --trace");
+        undeletes += report.undeletes;
     }
+    assert!(undeletes > 0, "no topic was undeleted");
 }
 
 #[test]

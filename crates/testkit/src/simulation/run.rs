@@ -14,6 +14,7 @@ pub struct RunReport {
     pub read: u64,
     /// Blocks of records that brokers read from the bucket for consumers.
     pub blocks_read: u64,
+    pub undeletes: usize,
     /// The first rule that was broken, if one was.
     pub violation: Option<Violation>,
 }
@@ -38,6 +39,7 @@ pub fn run(scenario: &Scenario, shows: bool) -> RunReport {
         acked,
         read,
         blocks_read: world.env.bucket.blocks_read,
+        undeletes: world.observer.undeletes,
         violation,
     }
 }

@@ -52,6 +52,7 @@ pub(crate) struct Observer {
     pub share_states: ShareStateTruth,
     pub log_starts: LogStarts,
     pub remote_logs: RemoteLogs,
+    pub undeletes: usize,
     /// Which records the topics keep, and where: by name, and by id once they exist.
     plans: BTreeMap<String, (Cleanup, Tiering)>,
     kinds: BTreeMap<TopicId, (Cleanup, Tiering)>,
@@ -158,6 +159,7 @@ impl Observer {
         }
         if let Some(before) = self.metadata.check(node, image)? {
             self.check_remote_logs(&before, image, bucket)?;
+            self.undeletes += before.deleted_topics.keys().filter(|id| image.topic(**id).is_some()).count();
             image_rules::check(&before, image)?;
             let ats: Vec<TopicIdPartition> = self.truth.partitions().map(|(at, _)| *at).collect();
             for at in ats {
