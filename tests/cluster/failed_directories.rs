@@ -195,7 +195,7 @@ fn partitions_on_a_disk_that_was_not_mounted_return_with_it() {
     let on_first = replicas(&first, "orders");
     std::fs::rename(&second, &away).expect("a directory can be renamed");
     node.start();
-    node.wait_for_line(&["orders-", "log directory that is missing", "mount the disk"]);
+    node.wait_for_line(&["orders-", "are missing", "mount the disk"]);
     node.stop(PATIENCE);
     assert_eq!((replicas(&first, "orders"), replicas(&second, "orders")), (on_first, Vec::new()));
     std::fs::remove_dir_all(&second).expect("the mount point was formatted");

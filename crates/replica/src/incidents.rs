@@ -49,10 +49,10 @@ pub(crate) enum Incident {
         follower: BrokerId,
     },
     Deleted(&'static str),
-    SetAside,
+    SetAside(&'static str),
     Lost,
     NeverCreated,
-    DirectoryMissing,
+    Leaderless(&'static str),
 }
 
 impl Incident {
@@ -60,7 +60,7 @@ impl Incident {
         match self {
             Incident::JoinedIsr(_) | Incident::Truncated { committed: false, .. } | Incident::Deleted(_) => Level::INFO,
             Incident::LeftIsr { cause: STOPS, too_few: false, .. } => Level::INFO,
-            Incident::LeaderEpochFarBehindLog | Incident::Lost | Incident::DirectoryMissing | Incident::NoBucket => {
+            Incident::LeaderEpochFarBehindLog | Incident::Lost | Incident::Leaderless(_) | Incident::NoBucket => {
                 Level::ERROR
             }
             _ => Level::WARN,
@@ -121,17 +121,11 @@ impl Incident {
                  leader epochs, as after a restored backup"
             ),
             Incident::Deleted(reason) => format!("deleted the replicas of {partitions}: {reason}"),
-            Incident::SetAside => format!(
-                "the replicas of {partitions} are renamed and kept: the cluster has no topic with the id in their \
-                 partition.metadata; remove them if their topics were deleted"
-            ),
+            Incident::SetAside(reason) => format!("the replicas of {partitions} are renamed and kept: {reason}"),
             Incident::Lost => {
                 format!("the replicas of {partitions} are lost, and their records: this broker registers without them")
             }
-            Incident::DirectoryMissing => format!(
-                "the replicas of {partitions} are in a log directory that is missing, and there is no leader to copy from: mount \
-                 the disk, check log.dirs and restart the broker; an unclean leader election gives up their records"
-            ),
+            Incident::Leaderless(remedy) => format!("there is no leader for {partitions}: {remedy}"),
             Incident::NeverCreated => {
                 format!("the replicas of {partitions} were never created: this broker registers without them")
             }
@@ -139,6 +133,12 @@ impl Incident {
     }
 }
 
+pub(crate) const UNKNOWN_TOPIC: &str =
+    "the cluster has no topic with the id in their partition.metadata; remove them if their topics were deleted";
+pub(crate) const REPLICA_MISSING: &str = "this broker's replicas, or their log directory, are missing; mount the disk, check \
+    log.dirs and restart the broker; an unclean leader election gives up their records";
+pub(crate) const REPLICA_UNCONFIRMED: &str = "no replica is known to be complete, but this broker has records; \
+    kafka-leader-election --election-type unclean elects the first running replica that exists";
 const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is refused";
 /// The cause of [`Incident::LeftIsr`] that needs no warning.
 pub(crate) const STOPS: &str = "it is stopping";

@@ -240,6 +240,7 @@ impl SteppedReplicas {
     pub fn run_housekeeping(&mut self) {
         let work = self.manager.core().housekeeping.take();
         self.housekeeping.run(&self.manager.inner, work);
+        self.manager.replace_diverged();
     }
 
     /// Whether there is work for which the housekeeping thread would wake at once.

@@ -197,6 +197,8 @@ pub(crate) fn drive(core: &Core, inner: &Weak<Replicas>) {
         }
         let Some(inner) = inner.upgrade() else { return };
         housekeeping.run(&inner, work);
-        ReplicaManager { inner }.create_pending();
+        let manager = ReplicaManager { inner };
+        manager.replace_diverged();
+        manager.create_pending();
     }
 }

@@ -1,5 +1,5 @@
-use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex, RwLock};
@@ -173,6 +173,8 @@ impl Core {
 #[derive(Default)]
 pub(crate) struct HousekeepingQueue {
     work: Mutex<HousekeepingWork>,
+    /// Followers whose leaders have none of their records.
+    diverged: Mutex<Vec<Weak<Partition>>>,
     changed: Condvar,
 }
 
@@ -214,6 +216,15 @@ impl HousekeepingQueue {
 
     pub fn first_flush(&self, directory: Arc<Directory>) {
         self.add(|work| work.first_flushes.push(directory));
+    }
+
+    pub fn diverged(&self, follower: &Arc<Partition>) {
+        self.diverged.lock().push(Arc::downgrade(follower));
+        self.wake();
+    }
+
+    pub fn take_diverged(&self) -> Vec<Arc<Partition>> {
+        self.diverged.lock().drain(..).filter_map(|follower| follower.upgrade()).collect()
     }
 
     pub fn wake(&self) {

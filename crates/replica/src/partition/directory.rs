@@ -16,7 +16,7 @@ use crate::disk::retired::RetiredReplicas;
 use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::turn_schedule::TurnSchedule;
 use crate::disk::watch::DiskWatch;
-use crate::incidents::Incident;
+use crate::incidents::{Incident, UNKNOWN_TOPIC};
 use crate::log_interval::LogInterval;
 use crate::partition::Partition;
 use crate::partition::core::Core;
@@ -204,10 +204,15 @@ impl Directory {
     /// Renames replicas whose topics the metadata does not know, and keeps them. Returns whether
     /// their paths are free.
     pub fn set_strays_aside(self: &Arc<Self>, core: &Core, replicas: &[PathBuf]) -> bool {
+        self.set_aside(core, replicas, UNKNOWN_TOPIC)
+    }
+
+    /// Like [`set_strays_aside`](Self::set_strays_aside), and logs this reason.
+    pub fn set_aside(self: &Arc<Self>, core: &Core, replicas: &[PathBuf], reason: &'static str) -> bool {
         let Ok(kept) = self.files.set_strays_aside(replicas).inspect_err(|error| self.fail(core, error)) else {
             return false;
         };
-        kept.iter().for_each(|path| core.incident(Incident::SetAside, || path.display().to_string()));
+        kept.iter().for_each(|path| core.incident(Incident::SetAside(reason), || path.display().to_string()));
         true
     }
 

@@ -50,7 +50,7 @@ impl Partition {
         let epochs = (state.latest_epoch(), state.last_record_epoch());
         let machine = Follower::new(leader, epoch, durability, state.position(), epochs, state.high_watermark);
         tracing::debug!(partition = %self.name(), %leader, %epoch, "follows");
-        state.role = Role::Follower(FollowerRole { machine, stream: Arc::clone(stream) });
+        state.role = Role::Follower(FollowerRole { machine, stream: Arc::clone(stream), is_behind_compaction: false });
         self.log_start_moved(&mut state);
         if stream.add(self) {
             self.step_follower(&mut state, FollowerEvent::Connected, None);
@@ -117,6 +117,10 @@ impl Partition {
                 FollowerEvent::Diverging { subscription, leader_end, own: state.log.end_offset_for(epoch) }
             }
             Some(Answer::Refused(refused)) => {
+                let end = state.log.log_end_offset();
+                if let Role::Follower(follower) = &mut state.role {
+                    follower.is_behind_compaction = refused.compacted_upto.is_none_or(|upto| end <= upto);
+                }
                 producers = Some(refused.producers);
                 let (error, log_start_offset) = (error_code(refused.error_code), refused.log_start_offset);
                 FollowerEvent::Refused { subscription, error, log_start_offset }
@@ -151,7 +155,7 @@ impl Partition {
     ) {
         let mut events = vec![event];
         while let Some(event) = events.pop() {
-            let Role::Follower(FollowerRole { machine, stream }) = &mut state.role else { return };
+            let Role::Follower(FollowerRole { machine, stream, .. }) = &mut state.role else { return };
             let mut effects = Vec::new();
             machine.step(self.core.now(), event, &mut effects);
             let (leader, leader_epoch) = (machine.leader(), machine.leader_epoch());
@@ -174,6 +178,12 @@ impl Partition {
                     FollowerEffect::Append => {
                         let records = payload.take().unwrap_or_default();
                         events.extend(self.append_from_leader(state, leader_epoch, records));
+                    }
+                    FollowerEffect::Truncate { to } | FollowerEffect::Restart { at: to }
+                        if self.would_lose_all(state, to) =>
+                    {
+                        self.leave_role(state, &AppendError::NotLeaderOrFollower);
+                        return self.core.housekeeping.diverged(self);
                     }
                     FollowerEffect::Truncate { to } => {
                         self.report_truncation(state, leader, to);
@@ -206,6 +216,24 @@ impl Partition {
                 }
             }
         }
+    }
+
+    /// Whether the leader has none of this replica's committed records, although it has not deleted
+    /// them: an empty replica has won an unclean election.
+    fn would_lose_all(&self, state: &ReplicaState, to: Offset) -> bool {
+        let start = state.log.log_start_offset();
+        to <= start
+            && start < state.high_watermark
+            && matches!(&state.role, Role::Follower(follower) if !follower.is_behind_compaction)
+            && self.is_replaceable()
+    }
+
+    /// Whether another broker leads, and the metadata does not rely on this replica.
+    pub fn is_replaceable(&self) -> bool {
+        let image = self.core.image();
+        image
+            .partition(self.at)
+            .is_some_and(|state| state.leader.is_some() && !state.holders().contains(&self.core.me()))
     }
 
     fn report_truncation(&self, state: &ReplicaState, leader: BrokerId, to: Offset) {

@@ -218,7 +218,13 @@ impl Partition {
                 LeaderEffect::Refuse { key, error, log_start_offset } => {
                     if let Some(send_stream) = leader.end(key) {
                         let producers = producers_for(&state.log, error, log_start_offset);
-                        send_stream.refuse_with_producers(key.subscription, error, log_start_offset, producers);
+                        send_stream.refuse_with_producers(
+                            key.subscription,
+                            error,
+                            log_start_offset,
+                            producers,
+                            Some(state.log.compacted_upto()),
+                        );
                     }
                 }
                 LeaderEffect::Forget { key } => {

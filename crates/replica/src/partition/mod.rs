@@ -139,6 +139,8 @@ struct LeaderRole {
 struct FollowerRole {
     machine: Follower,
     stream: Arc<FetchStream>,
+    /// Whether the leader's compaction may be why it refused the last subscription.
+    is_behind_compaction: bool,
 }
 
 impl Partition {

@@ -118,7 +118,7 @@ impl SendStream {
     }
 
     pub fn refuse(&self, subscription: u32, error: ErrorCode, log_start_offset: Offset) {
-        self.refuse_with_producers(subscription, error, log_start_offset, Bytes::new());
+        self.refuse_with_producers(subscription, error, log_start_offset, Bytes::new(), None);
     }
 
     /// Refuses a follower that has to start at the log's start offset. Sends it the producer states
@@ -129,13 +129,17 @@ impl SendStream {
         error: ErrorCode,
         log_start_offset: Offset,
         producers: Bytes,
+        compacted_upto: Option<Offset>,
     ) {
         if !producers.is_empty() && self.state.lock().answer_bytes > QUEUED_BYTES_MAX {
             // The follower subscribes again in a moment.
             return self.refuse(subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
         }
         let error_code = i32::from(error.code());
-        self.answer(subscription, Answer::Refused(pb::Refused { error_code, log_start_offset, producers }));
+        self.answer(
+            subscription,
+            Answer::Refused(pb::Refused { error_code, log_start_offset, producers, compacted_upto }),
+        );
     }
 
     /// Ends a subscription and tells the follower why.

@@ -183,7 +183,10 @@ impl ReplicaManager {
         for deleted in ids.iter().filter_map(|topic_id| image.deleted_topics.get(topic_id)) {
             for (partition, state) in deleted.topic.partitions.iter().filter(|(_, it)| it.holders().contains(&me)) {
                 let at = TopicIdPartition { topic_id: deleted.topic.id, partition: *partition };
-                if !self.is_kept(at) && !self.may_be_in_failed_directory(at, state) {
+                if !self.is_kept(at)
+                    && !self.may_be_in_failed_directory(at, state)
+                    && !self.is_in_missing_directory(state)
+                {
                     self.inner.absent.files_lost.lock().insert(at);
                 }
             }

@@ -21,6 +21,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicIdPartition};
 
 use crate::ReplicaManager;
 use crate::disk::recorded_directory;
+use crate::incidents::{Incident, REPLICA_UNCONFIRMED};
 use crate::manager::PublishState;
 use crate::partition::fetch_stream::LeaderAddress;
 use crate::settings::CurrentImage;
@@ -188,7 +189,14 @@ impl ReplicaManager {
                 }
                 partition.follow(leader, state.leader_epoch, durability(topic, state, image), &stream);
             }
-            None => partition.become_idle(state.leader_epoch),
+            None => {
+                partition.become_idle(state.leader_epoch);
+                let log = partition.log_end();
+                if state.holders().is_empty() && log.start < log.end {
+                    let example = || format!("{} with offsets {}..{}", partition.name(), log.start, log.end);
+                    core.incident_in(at, Incident::Leaderless(REPLICA_UNCONFIRMED), example);
+                }
+            }
         }
     }
 }

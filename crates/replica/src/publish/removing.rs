@@ -9,11 +9,11 @@ use std::time::Duration;
 use raftsman_metadata::MetadataDelta;
 use raftsman_types::{DirectoryId, TopicIdPartition};
 
-use crate::ReplicaManager;
-use crate::incidents::Incident;
+use crate::incidents::{Incident, UNKNOWN_TOPIC};
 use crate::partition::Partition;
 use crate::partition::directory::Directory;
 use crate::settings::CurrentImage;
+use crate::{ReplicaManager, ReplicaRole};
 
 impl ReplicaManager {
     pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &CurrentImage) {
@@ -43,12 +43,45 @@ impl ReplicaManager {
     /// Renames replicas whose topics the metadata does not know. Returns whether their paths are
     /// free.
     pub(super) fn set_strays_aside(&self, strays: Vec<TopicIdPartition>) -> bool {
+        self.set_aside(strays, UNKNOWN_TOPIC)
+    }
+
+    /// Renames the followers whose leaders have none of their records, and creates empty ones.
+    pub(crate) fn replace_diverged(&self) {
+        let diverged = self.inner.core.housekeeping.take_diverged();
+        if diverged.is_empty() {
+            return;
+        }
+        let publishing = self.inner.publishing.lock();
+        let Some(image) = self.inner.core.current_image().filter(|_| !publishing.stopped) else { return };
+        // The metadata may have given them another role meanwhile.
+        let is_unchanged = |replica: &&Arc<Partition>| {
+            self.partition(replica.at).is_some_and(|present| Arc::ptr_eq(&present, replica))
+                && !replica.directory().is_offline()
+                && replica.snapshot().role == ReplicaRole::Idle
+                && replica.is_replaceable()
+        };
+        let reason = "their leaders have none of their records, as after an unclean election of an empty replica";
+        self.set_aside(diverged.iter().filter(is_unchanged).map(|replica| replica.at).collect(), reason);
+        self.apply_states(&diverged.iter().map(|replica| replica.at).collect(), &image);
+    }
+
+    /// Whether the image assigns a replica to other brokers, but may be older than that replica.
+    fn may_be_last_copy(&self, at: TopicIdPartition, image: &CurrentImage) -> bool {
+        let core = &self.inner.core;
+        let moved = image.partition(at).filter(|state| !state.has_replica(core.me()));
+        moved.zip(self.partition(at)).is_some_and(|(state, replica)| {
+            self.inner.clean_shutdown_epoch >= core.broker_epoch() || replica.log_end().last_epoch > state.leader_epoch
+        })
+    }
+
+    fn set_aside(&self, strays: Vec<TopicIdPartition>, reason: &'static str) -> bool {
         // Their files are kept, and the journal is not replayed into them.
         strays.iter().filter_map(|at| self.partition(*at)).for_each(|stray| stray.sync_files());
         let (core, ended) = (&self.inner.core, self.end(strays.into_iter()));
         let mut are_free = true;
         for (directory, paths) in grouped(&ended, |_| ()).into_values() {
-            are_free &= directory.set_strays_aside(core, &paths);
+            are_free &= directory.set_aside(core, &paths, reason);
         }
         ended.iter().for_each(|partition| core.metrics.forget_if_deleted(&partition.topic, &core.image()));
         are_free
@@ -79,6 +112,8 @@ impl ReplicaManager {
         self.keep(self.partitions().into_iter().filter(may_return), image);
         let (known, strays): (Vec<_>, _) = self.partitions().into_iter().partition(|at| image.partition(*at).is_some());
         self.set_strays_aside(strays);
+        let newer = known.iter().copied().filter(|at| self.may_be_last_copy(*at, image)).collect();
+        self.set_aside(newer, "they are assigned to other brokers, but the metadata is older than they are");
         self.delete_moved(known.into_iter(), image);
         self.inner.damaged.lock().retain(|at, replica| {
             let path = std::slice::from_ref(&replica.path);

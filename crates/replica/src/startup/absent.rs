@@ -19,7 +19,7 @@ use raftsman_types::{DirectoryId, TopicIdPartition, TopicPartition};
 use crate::ReplicaManager;
 use crate::bookkeeping::absent::{MissingReplicas, relies_on_old_files};
 use crate::disk::recorded_directory;
-use crate::incidents::Incident;
+use crate::incidents::{Incident, REPLICA_MISSING};
 
 /// Where a replica may be that was not found.
 enum ReplicaLocation {
@@ -62,7 +62,7 @@ impl ReplicaManager {
             }
             let name = TopicPartition { topic: topic.name.clone(), partition: at.partition };
             if self.awaits_directory(state) {
-                self.inner.core.incident(Incident::DirectoryMissing, || name.to_string());
+                self.inner.core.incident(Incident::Leaderless(REPLICA_MISSING), || name.to_string());
                 continue;
             }
             let is_counted_on = state.leader == Some(me) || state.isr.contains(&me) || state.elr.contains(&me);
@@ -123,8 +123,12 @@ impl ReplicaManager {
     /// Whether the replica is in a log directory that this broker has started without, and cannot be
     /// copied from a leader.
     fn awaits_directory(&self, state: &PartitionImage) -> bool {
+        state.leader.is_none() && self.is_in_missing_directory(state)
+    }
+
+    pub(crate) fn is_in_missing_directory(&self, state: &PartitionImage) -> bool {
         let recorded = recorded_directory(state, self.inner.core.me()).filter(|id| *id != DirectoryId::ZERO);
-        state.leader.is_none() && recorded.is_some_and(|id| self.inner.directories.iter().all(|own| own.id != id))
+        recorded.is_some_and(|id| self.inner.directories.iter().all(|own| own.id != id))
     }
 
     /// Reports a replica that cannot be created because its log directory, or every one, has failed

@@ -62,7 +62,8 @@ impl ReplicaManager {
 
     fn put_away(&self, other: &Candidate, chosen: &Candidate) {
         let (core, directory, path) = (&self.inner.core, other.directory(), [other.path()]);
-        let (is_redundant, offsets) = (chosen.contains(other), other.offsets());
+        let offsets = other.offsets();
+        let is_redundant = offsets.is_empty() || (chosen.offsets().start <= offsets.start && chosen.agrees_with(other));
         match other {
             Candidate::Open(copy) => {
                 copy.end_copy();
@@ -130,8 +131,8 @@ impl Candidate {
         }
     }
 
-    /// Whether `other` is empty, or the leader epochs prove that it is a prefix of this log.
-    fn contains(&self, other: &Candidate) -> bool {
+    /// Whether `other` is empty, or the leader epochs prove that its end is a position in this log.
+    fn agrees_with(&self, other: &Candidate) -> bool {
         if other.offsets().is_empty() {
             return true;
         }
@@ -144,6 +145,6 @@ impl Candidate {
     /// Whether this log continues `other` without bringing back records that were deleted there.
     fn extends(&self, other: &Candidate) -> bool {
         let (own, others) = (self.offsets(), other.offsets());
-        own.end > others.end && (others.is_empty() || own.start >= others.start) && self.contains(other)
+        own.end > others.end && (others.is_empty() || own.start >= others.start) && self.agrees_with(other)
     }
 }

@@ -3,7 +3,7 @@
 use raftsman_records::split_batches;
 use raftsman_types::{BrokerId, LeaderEpoch};
 
-use super::cluster::{AT, Cluster, await_condition, ids};
+use super::cluster::{AT, Cluster, await_condition, batch, ids};
 use crate::Acks;
 
 /// Starts a broker as the only in-sync replica, and writes each value in the given epoch.
@@ -57,4 +57,38 @@ fn a_follower_goes_back_through_all_epochs_that_were_handed_out_twice() {
 #[test]
 fn a_follower_that_is_ahead_of_the_metadata_gets_in_sync() {
     assert_eq!(rejoin(&[(7, "old")], &[(2, "new")]), ["a", "new"]);
+}
+
+/// The number of bytes in the first segment of each stray replica.
+fn strays(cluster: &Cluster, id: i32) -> Vec<u64> {
+    let paths = std::fs::read_dir(cluster.path(id)).unwrap().map(|entry| entry.unwrap().path());
+    let strays = paths.filter(|path| path.to_string_lossy().ends_with("-stray"));
+    strays.map(|path| path.join("00000000000000000000.log").metadata().unwrap().len()).collect()
+}
+
+#[test]
+fn a_follower_of_a_leader_that_started_empty_keeps_its_records_as_a_stray() {
+    let mut cluster = Cluster::start(2, 1);
+    cluster.stop(1);
+    cluster.stop(2);
+    write_alone(&mut cluster, 2, &[(1, "old")]);
+    cluster.stop(2);
+    write_alone(&mut cluster, 1, &[(2, "new1"), (2, "new2")]);
+    cluster.boot(2);
+    await_condition("broker 2 is in sync", || cluster.controller.partition().isr.contains(&BrokerId(2)));
+    assert_eq!((cluster.state(2).log_end_offset, strays(&cluster, 2)), (2, vec![batch(&["old"]).len() as u64]));
+}
+
+#[test]
+fn older_metadata_does_not_delete_a_replica_that_was_moved_since() {
+    let mut cluster = Cluster::start(2, 1);
+    cluster.stop(1);
+    cluster.stop(2);
+    write_alone(&mut cluster, 2, &[(5, "moved")]);
+    cluster.stop(2);
+    cluster.controller.change_partition(|state| {
+        (state.replicas, state.isr, state.leader, state.leader_epoch) = (ids(&[1]), Vec::new(), None, LeaderEpoch(1));
+    });
+    cluster.boot(2);
+    assert_eq!(strays(&cluster, 2), [batch(&["moved"]).len() as u64]);
 }

@@ -205,6 +205,9 @@ pub struct Refused {
     /// snapshot as of there.
     #[prost(bytes = "bytes", tag = "3")]
     pub producers: ::prost::bytes::Bytes,
+    /// With code 1, the offset up to which the leader's log is compacted. Earlier releases do not send it.
+    #[prost(int64, optional, tag = "4")]
+    pub compacted_upto: ::core::option::Option<i64>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Watermarks {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use raftsman_metadata::{
     ConfigResource, ConfigResourceType, MetadataImage, MetadataRecord, Operation, PartitionImage, RemoteLog,
-    RemoteLogUse, Resource, Settings, TopicImage, features,
+    RemoteLogUse, Resource, Settings, StaticSettings, TopicImage, features,
 };
 use raftsman_protocol::Str;
 use raftsman_settings::{
@@ -198,6 +198,7 @@ fn plan(
         let (broker, file) = (resource.name.parse().ok().map(BrokerId), &situation.settings.file);
         let checked = altered.check_retention_defaults(broker, file, |name| before.get(name) != after.get(name));
         checked.map_err(|error| invalid(resource, &error))?;
+        check_retention_unit(&altered, broker, file, |name| before.get(name) != after.get(name))?;
     }
     if resource.resource_type == ConfigResourceType::Group {
         GroupSettings::check_together(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
@@ -455,4 +456,21 @@ fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &Me
             draft.may_split();
         }
     }
+}
+
+/// Refuses a new retention in hours or minutes that would override one in a finer unit. In Kafka the
+/// finer unit wins, wherever it is set.
+fn check_retention_unit(
+    image: &MetadataImage,
+    broker: Option<BrokerId>,
+    file: &StaticSettings,
+    is_changed: impl Fn(&str) -> bool,
+) -> Result<(), RequestError> {
+    let key = topic::RETENTION_MS.key();
+    let layers = image.topic_setting_layers("", key, broker, file);
+    let rank = |name: &str| key.synonyms.iter().position(|synonym| synonym.name == name);
+    let Some(new) = layers.first().filter(|layer| is_changed(&layer.name)) else { return Ok(()) };
+    let Some(finer) = layers.iter().find(|layer| rank(&layer.name) < rank(&new.name)) else { return Ok(()) };
+    let message = format!("{} cannot override {}={}: set log.retention.ms instead", new.name, finer.name, finer.value);
+    Err(refusal(ErrorCode::InvalidRequest, message))
 }

@@ -9,7 +9,7 @@ use raftsman_metadata::{
     PartitionImage,
 };
 use raftsman_settings::{node, topic};
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition, Uuid};
 
 use crate::decide::context::{Decision, Draft, Liveness, RequestError, Situation, refusal};
 use crate::decide::partitions::deleted::held_by;
@@ -17,6 +17,8 @@ use crate::decide::partitions::election::{
     Election, Target, change_between, directory_of, only_directory, partitions_where, without,
 };
 
+/// Kafka's id for the directory of a lost replica. No broker has it, so other replicas are elected first.
+const LOST_DIRECTORY: DirectoryId = DirectoryId(Uuid(2_u128.to_be_bytes()));
 const MAX_LISTENERS: usize = 64;
 const MAX_DIRECTORIES: usize = 1024;
 const MAX_FEATURES: usize = 256;
@@ -243,7 +245,7 @@ fn withdraw_replicas(
         let election = Election { situation, draft, acceptable: &|other| other != id && image.is_active(other) };
         let settled = election.change_for(&topic, partition, before, &wanted);
         let mut after = settled.as_ref().map_or_else(|| before.as_ref().clone(), |change| change.applied_to(before));
-        record_directory(&mut after, request);
+        record_directory(&mut after, request, &replica_state);
         let weakest =
             image.durability_of(&topic.name, &after.replicas).min(broker_durability(image, &topic.name, request));
         after.durability = before.durability.min(weakest);
@@ -257,8 +259,8 @@ fn withdraw_replicas(
         let is_dropped = match replica_state(request, &losses, at, present, state, is_from_kafka) {
             ReplicaState::Kept => false,
             // The last one stays, as the last known leader of a live partition does.
-            ReplicaState::Unsure => state.holders().len() > 1,
-            ReplicaState::Detached | ReplicaState::Lost => true,
+            ReplicaState::Unsure | ReplicaState::Detached => state.holders().len() > 1,
+            ReplicaState::Lost => true,
         };
         if is_dropped {
             draft.push(MetadataRecord::DropHolder { at, broker: id });
@@ -320,12 +322,15 @@ fn replica_state(
 /// Records the directory of the broker's replica if it is certain. A directory that may only have
 /// failed stays recorded, so that the replica is not created again in another one. So does a
 /// missing one while there is no leader to copy from: the replica can lead again if it returns.
-fn record_directory(partition: &mut PartitionImage, request: &RegisterBroker) {
+fn record_directory(partition: &mut PartitionImage, request: &RegisterBroker, state: &ReplicaState) {
     if request.offline_directories > 0 {
         return;
     }
     let Some(at) = partition.replicas.iter().position(|id| *id == request.broker) else { return };
     let Some(directory) = partition.directories.get_mut(at) else { return };
+    if partition.leader.is_none() && matches!(state, ReplicaState::Lost) {
+        *directory = LOST_DIRECTORY;
+    }
     let is_awaited = partition.leader.is_none() && *directory != DirectoryId::ZERO;
     if !request.directories.contains(directory) && !is_awaited {
         *directory = only_directory(&request.directories);

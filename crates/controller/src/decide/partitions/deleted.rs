@@ -108,7 +108,7 @@ pub(in crate::decide) fn check_holders(situation: &Situation<'_>, deleted: &Dele
     let holders: Vec<String> = state.holders().iter().map(BrokerId::to_string).collect();
     let message = format!(
         "Topic '{name}' cannot be brought back now: the records of {name}-{index} are only on brokers that are down or \
-         have a failed disk ({}). Start one of them and try again.",
+         have a failed or missing disk ({}). Start one of them and try again.",
         holders.join(", ")
     );
     Err(refusal(ErrorCode::BrokerNotAvailable, message))

@@ -106,9 +106,7 @@ impl Election<'_> {
         let can_serve = |id: BrokerId| (self.acceptable)(id) && self.reaches(before, id);
         let last_resort = last_known.filter(|id| can_serve(*id) && after.elr.is_empty());
         let anyone = || before.replicas.iter().copied().find(|id| unclean && can_serve(*id));
-        let can_start_empty =
-            |id: BrokerId| (self.acceptable)(id) && is_in_missing_directory(self.draft.image(), before, id);
-        let empty = || before.replicas.iter().copied().find(|id| unclean && can_start_empty(*id));
+        let empty = || self.empty_candidate(before, wanted.unclean).filter(|_| unclean);
         if let Some(leader) = last_resort.or_else(anyone).or_else(empty) {
             after.elr.clear();
             self.elect_alone(topic, after, leader);
@@ -151,6 +149,16 @@ impl Election<'_> {
     fn reaches(&self, partition: &PartitionImage, id: BrokerId) -> bool {
         let directory = directory_of(partition, id).unwrap_or(DirectoryId::ZERO);
         self.draft.image().broker(id).is_none_or(|broker| broker.reaches(directory))
+    }
+
+    /// A replica that would start empty. Unless an operator `is_asking`, it is elected only if no other
+    /// broker, running or not, may have records.
+    fn empty_candidate(&self, partition: &PartitionImage, is_asking: bool) -> Option<BrokerId> {
+        let image = self.draft.image();
+        let is_missing = |id: &BrokerId| is_in_missing_directory(image, partition, *id);
+        let is_last_resort =
+            is_asking || partition.replicas.iter().all(|id| is_missing(id) || image.broker(*id).is_none());
+        partition.replicas.iter().copied().find(|id| is_last_resort && is_missing(id) && (self.acceptable)(*id))
     }
 
     /// Once a partition has a leader, replicas whose directories are missing are created again.
