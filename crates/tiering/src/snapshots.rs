@@ -54,8 +54,8 @@ impl SnapshotName {
 pub struct ListedBackups {
     /// The lowest metadata version in the newest generation. `None` if there is no backup.
     pub(crate) oldest_version: Option<u64>,
-    /// Backups of an earlier generation may refer to objects that the metadata has never known.
-    pub(crate) has_earlier_generation: bool,
+    newest: Option<SnapshotName>,
+    has_earlier_generation: bool,
 }
 
 impl ListedBackups {
@@ -65,7 +65,23 @@ impl ListedBackups {
         let names = SnapshotName::list(bucket, cluster_id).await?;
         let earlier = names.partition_point(|name| names.last().is_some_and(|last| name.generation < last.generation));
         let oldest_version = names.get(earlier).map(|name| name.version);
-        Ok(ListedBackups { oldest_version, has_earlier_generation: earlier > 0 })
+        Ok(ListedBackups { oldest_version, newest: names.last().copied(), has_earlier_generation: earlier > 0 })
+    }
+
+    /// For a broker without `backup.interval.ms`. When backups were turned off, release e4909e7
+    /// deleted their objects and left their snapshots, which must not suspend retention forever.
+    #[must_use]
+    pub fn without_legacy_leftovers(mut self) -> ListedBackups {
+        if self.newest.is_some_and(|newest| newest.is_legacy) {
+            self.oldest_version = Some(u64::MAX);
+        }
+        self
+    }
+
+    /// Whether a backup may refer to objects that the metadata of this version has never known. Restored
+    /// metadata is behind the newest backup until the first snapshot of its generation.
+    pub(crate) fn may_need_orphans(self, version: u64) -> bool {
+        self.has_earlier_generation || self.newest.is_some_and(|newest| newest.version > version)
     }
 
     /// Whether a backup may refer to an object that has been unused since this metadata version.

@@ -103,7 +103,7 @@ impl<'a> StoredLog<'a> {
             let batches = self.verify_piece(piece, &index, copy_to).await?;
             Ok::<_, BucketError>((OpenTransactions::of_piece(&[batches], &index.aborted), index))
         };
-        let mut verified = stream::iter(self.pieces()).map(|piece| verify(piece)).buffered(TRANSFERS);
+        let mut verified = stream::iter(self.pieces()).map(verify).buffered(TRANSFERS);
         let (mut open, mut indexes) = (OpenTransactions::default(), Vec::new());
         while let Some((of_piece, index)) = verified.try_next().await? {
             open.append(of_piece);

@@ -285,8 +285,11 @@ fn verify_and_restore_name_each_damaged_object() {
             let printed = restore(words).unwrap_err();
             assert!(printed.contains(path.file_name().unwrap().to_str().unwrap()), "{printed}");
         }
+        std::fs::remove_file(&path).unwrap();
+        assert!(restore(&["--list"]).unwrap().contains("orders is damaged"), "{ending}");
         std::fs::write(&path, content).unwrap();
     }
+    assert!(!restore(&["--list"]).unwrap().contains("damaged"));
     assert!(restore(&["--verify"]).unwrap().contains("Verified 1 topic"));
     assert_eq!(new.tools().run("kafka-topics", &["--list"]).unwrap().trim(), "");
 }
@@ -344,4 +347,20 @@ fn a_killed_restore_goes_on_where_it_was() {
     std::fs::write(&piece, content).unwrap();
     new.tools().run("restore", &["--from", &from_url]).unwrap();
     assert_eq!(read(&new, "orders", 2), before);
+}
+
+#[test]
+fn another_broker_takes_the_snapshots_if_the_first_cannot_reach_the_bucket() {
+    let (_folder, url) = folder_bucket();
+    let settings = [&SETTINGS[..], &[("remote.storage.url", &url)]].concat();
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &settings));
+    cluster.node(1).stop(PATIENCE);
+    cluster.node(1).set("remote.storage.url", &format!("{url}/unmounted"));
+    cluster.start_nodes();
+    let tools = cluster.tools();
+    tools.run("kafka-topics", &["--create", "--topic", "orders", "--replica-assignment", "2:1"]).unwrap();
+    tools.wait_until_in_sync("orders", 2);
+    write(&tools, "orders", 0, &["a"]);
+    wait_for_backup(&["--from", &url], &[("orders", 1)]);
+    tools.run("restore", &["--from", &url, "--verify"]).unwrap();
 }

@@ -12,8 +12,7 @@ use raftsman_types::{TopicId, TopicIdPartition};
 
 use super::RestoreArguments;
 use crate::failure::Failure;
-use crate::kafka::{Table, TableStyle};
-use crate::output::{count, say};
+use crate::output::count;
 
 pub(super) struct Backup<'a> {
     pub bucket: &'a ObjectBucket,
@@ -30,12 +29,12 @@ impl fmt::Display for Backup<'_> {
 }
 
 /// In the form that `--as-of` takes.
-fn time_of(name: SnapshotName) -> String {
+pub(super) fn time_of(name: SnapshotName) -> String {
     DateTime::from_timestamp_millis(name.taken_at.0).unwrap_or_default().to_rfc3339_opts(SecondsFormat::Millis, true)
 }
 
 /// The last snapshot of each generation but the newest.
-fn last_of_earlier_generations(names: &[SnapshotName]) -> impl Iterator<Item = SnapshotName> + '_ {
+pub(super) fn last_of_earlier_generations(names: &[SnapshotName]) -> impl Iterator<Item = SnapshotName> + '_ {
     names.windows(2).filter(|pair| pair[0].generation != pair[1].generation).map(|pair| pair[0])
 }
 
@@ -49,7 +48,7 @@ fn truncate_at(names: &mut Vec<SnapshotName>, time_ms: i64) {
 }
 
 /// The clusters that have backups, with those up to `--as-of`.
-async fn find(
+pub(super) async fn find(
     bucket: &ObjectBucket,
     arguments: &RestoreArguments,
 ) -> Result<Vec<(String, Vec<SnapshotName>)>, Failure> {
@@ -79,33 +78,6 @@ async fn find(
     }
 }
 
-pub(super) async fn list(bucket: &ObjectBucket, arguments: &RestoreArguments) -> Result<(), Failure> {
-    for (cluster_id, names) in find(bucket, arguments).await? {
-        say!("Backups of cluster {cluster_id}:");
-        let lost: Vec<SnapshotName> = last_of_earlier_generations(&names).collect();
-        for name in &names {
-            let note = if lost.contains(name) { " (the last before the cluster was formed again)" } else { "" };
-            say!("  {}{note}", time_of(*name));
-        }
-        let Some(backup) = Backup::last(bucket, &cluster_id, &names, arguments.topic.as_deref()).await? else {
-            continue;
-        };
-        say!("Topics in {backup}:");
-        let mut table =
-            Table::new(TableStyle::Blanks, &[("TOPIC", 30), ("PARTITIONS", 0), ("OFFSETS", 12), ("BYTES", 0)]);
-        for (name, id) in &backup.image.topic_ids {
-            let logs: Vec<&RemoteLog> = backup.image.remote_logs_of(*id).map(|(_, log)| &**log).collect();
-            let partitions = backup.image.topic(*id).map_or(0, |topic| topic.partitions.len());
-            let offsets: i64 = logs.iter().map(|log| log.next_offset() - log.start).sum();
-            let bytes: u64 = logs.iter().map(|log| log.bytes).sum();
-            let offsets = backup.check_complete(*id).map_or("incomplete".to_owned(), |()| offsets.to_string());
-            table.push([name.to_string(), partitions.to_string(), offsets, bytes.to_string()]);
-        }
-        table.print();
-    }
-    Ok(())
-}
-
 impl<'a> Backup<'a> {
     pub(super) async fn choose(
         bucket: &'a ObjectBucket,
@@ -120,6 +92,15 @@ impl<'a> Backup<'a> {
         if let ([(_, names)], None, None) = (&clusters[..], topic, arguments.as_of)
             && let (Some(lost), Some(newest)) = (last_of_earlier_generations(names).last(), names.last())
         {
+            if newest.is_legacy {
+                return Err(Failure::Usage(format!(
+                    "these backups of an earlier release are out of order: the cluster was formed again, a starting broker \
+                     uploaded stale metadata, or the clock jumped. For the most advanced metadata, add --as-of {}; for \
+                     the latest time, --as-of {}",
+                    time_of(*names.iter().max_by_key(|name| name.version).unwrap_or(&lost)),
+                    time_of(*newest)
+                )));
+            }
             return Err(Failure::Usage(format!(
                 "the cluster was formed again with the same id, or from a copy of its metadata. For its last backup \
                  before that, add --as-of {}; for the newest, --as-of {}",
@@ -143,15 +124,15 @@ impl<'a> Backup<'a> {
     }
 
     /// The last of these backups that has the topic.
-    async fn last(
+    pub(super) async fn last(
         bucket: &'a ObjectBucket,
         cluster_id: &str,
         names: &[SnapshotName],
         topic: Option<&str>,
     ) -> Result<Option<Backup<'a>>, Failure> {
         for name in names.iter().rev() {
-            let Snapshot { image, topic_defaults } = match Snapshot::load(bucket, cluster_id, *name).await {
-                Ok(snapshot) => snapshot,
+            let backup = match Backup::load(bucket, cluster_id, *name).await {
+                Ok(backup) => backup,
                 // It has expired since the listing.
                 Err(BucketError::NotFound(_)) => continue,
                 Err(error @ BucketError::Damaged { .. }) => {
@@ -162,17 +143,20 @@ impl<'a> Backup<'a> {
                 }
                 Err(error) => return Err(error.into()),
             };
-            if topic.is_none_or(|topic| image.topic_by_name(topic).is_some()) {
-                return Ok(Some(Backup {
-                    bucket,
-                    cluster_id: cluster_id.to_owned(),
-                    name: *name,
-                    image,
-                    topic_defaults,
-                }));
+            if topic.is_none_or(|topic| backup.image.topic_by_name(topic).is_some()) {
+                return Ok(Some(backup));
             }
         }
         Ok(None)
+    }
+
+    pub(super) async fn load(
+        bucket: &'a ObjectBucket,
+        cluster_id: &str,
+        name: SnapshotName,
+    ) -> Result<Backup<'a>, BucketError> {
+        let Snapshot { image, topic_defaults } = Snapshot::load(bucket, cluster_id, name).await?;
+        Ok(Backup { bucket, cluster_id: cluster_id.to_owned(), name, image, topic_defaults })
     }
 
     /// Fails if the leader of a partition had not finished a copy when the backup was taken.

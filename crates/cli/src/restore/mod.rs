@@ -3,10 +3,11 @@
 //! Every step adds only what the cluster lacks, so running the command again resumes it.
 //!
 //! Reading order: `backup` (which one, and what is in it), `plan` (the topic to create), `topics`,
-//! then `groups`, `schemas` and `settings`. `verify` only reads.
+//! then `groups`, `schemas` and `settings`. `list` and `verify` only read.
 
 mod backup;
 mod groups;
+mod list;
 mod plan;
 mod schemas;
 mod settings;
@@ -138,7 +139,7 @@ pub fn run(arguments: &RestoreArguments) -> Result<ExitCode, Failure> {
     let settings = bucket_settings(arguments.from_config.as_deref().or(arguments.bucket_config.as_deref()))?;
     let source = open(&settings, &arguments.from)?;
     if arguments.list {
-        return block_on(backup::list(&source, arguments)).map(|()| ExitCode::SUCCESS);
+        return block_on(list::list(&source, arguments)).map(|()| ExitCode::SUCCESS);
     }
     if arguments.verify {
         return block_on(verify::verify(&source, arguments)).map(|()| ExitCode::SUCCESS);

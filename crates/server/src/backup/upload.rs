@@ -53,7 +53,10 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
             last_ms.store(now().0, Ordering::Relaxed);
         }
         match (&outcome, is_failing) {
-            (Err(error), false) => tracing::error!("backups of the metadata fail, and are tried again: {error}"),
+            (Err(error), false) => tracing::error!(
+                "backups of the metadata fail, and are tried again: {error}. Until one succeeds, expired objects stay in \
+                 the bucket"
+            ),
             (Ok(()), true) => tracing::info!("backups of the metadata succeed again"),
             _ => {}
         }
@@ -83,23 +86,24 @@ impl Uploader<'_> {
             return Ok(());
         }
         let generation = match (self.generation, names.last()) {
-            (_, None) => 0,
+            (known, None) => known.unwrap_or(0),
             (Some(known), Some(newest)) if known >= newest.generation => known,
             (_, Some(newest)) => newest.generation + u32::from(!self.continues(cluster_id, *newest, own).await?),
         };
         self.generation = Some(generation);
-        // Deleting comes first, because it makes room in a full bucket.
-        let expired = self.ages.expired(generation, millis(self.remote.delete_delay));
-        let deleted = bucket.delete(expired.iter().rev().map(|name| name.key(cluster_id)).collect()).await;
         let name = SnapshotName { generation, version: image.version, taken_at, is_legacy: false };
         let is_behind =
             names.last().is_some_and(|newest| (newest.generation, newest.version) > (generation, name.version));
-        if !is_behind && schedule::is_due(self.last, name, self.interval_ms) {
-            let (image, config) = (Arc::clone(image), self.broker.state().config.clone());
-            let bytes = tokio::task::spawn_blocking(move || snapshot::encode(&image, &config.raw)).await?;
-            bucket.put(&name.key(cluster_id), vec![bytes]).await?;
-            self.last = Some(name);
+        if is_behind || !schedule::is_due(self.last, name, self.interval_ms) {
+            return Ok(());
         }
+        let (image, config) = (Arc::clone(image), self.broker.state().config.clone());
+        let bytes = tokio::task::spawn_blocking(move || snapshot::encode(&image, &config.raw)).await?;
+        // Deleting comes right before the upload, so that no copier takes the room that it makes in a full bucket.
+        let expired = self.ages.expired(generation, millis(self.remote.delete_delay));
+        let deleted = bucket.delete(expired.iter().rev().map(|name| name.key(cluster_id)).collect()).await;
+        bucket.put(&name.key(cluster_id), vec![bytes]).await?;
+        self.last = Some(name);
         Ok(deleted?)
     }
 

@@ -13,7 +13,8 @@ use crate::policy::millis;
 use crate::transactions::OpenTransactions;
 
 /// A log up to this size is copied again after each compaction. A larger one is copied again when its
-/// backup has twice its size.
+/// backup has twice its size, and otherwise once per `remote.delete.delay.ms`, so that erased values
+/// leave the bucket.
 const SMALL_LOG_BYTES: u64 = 8 << 20;
 
 /// The `max_timestamp` of an incomplete copy. To older nodes it is an ordinary upper bound.
@@ -111,11 +112,12 @@ impl<L: Leader> Round<'_, L> {
             return Ok(false);
         }
         let is_bloated = self.log.bytes > bytes.max(SMALL_LOG_BYTES).saturating_mul(2);
+        let is_old = self.copier.replaced_at.0 <= self.due_through_ms();
         let digest = self.digest().await?;
         let is_outdated = compacted_upto > digest.compacted_upto.max(start);
         Ok(match policy.is_compacted {
             // A copy by release e4909e7 has no `compacted_upto`, and may lack keys.
-            true => is_bloated || (is_outdated && (bytes <= SMALL_LOG_BYTES || digest.compacted_upto == 0)),
+            true => is_bloated || (is_outdated && (is_old || bytes <= SMALL_LOG_BYTES || digest.compacted_upto == 0)),
             // No later compaction would remove the obsolete records from a restored or tiered log.
             false => is_outdated || digest.was_compactable,
         })
@@ -155,6 +157,7 @@ impl<L: Leader> Round<'_, L> {
             self.copier.replacement = None;
         }
         committed?;
+        self.copier.replaced_at = self.leader.now();
         self.finish_backup().await?;
         Ok(Progress::More)
     }

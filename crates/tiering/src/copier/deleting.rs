@@ -46,7 +46,7 @@ impl<L: Leader> Round<'_, L> {
         Ok(())
     }
 
-    fn due_through_ms(&self) -> i64 {
+    pub(super) fn due_through_ms(&self) -> i64 {
         self.leader.now().0.saturating_sub(millis(self.local.policy.delete_delay))
     }
 
@@ -95,7 +95,8 @@ impl<L: Leader> Round<'_, L> {
             keep(vec![retired.object]);
         }
         if !orphans.is_empty() {
-            if self.may_be_only_copy(&orphans, &pieces) || self.leader.backups().await?.has_earlier_generation {
+            let version = self.leader.metadata_version();
+            if self.may_be_only_copy(&orphans, &pieces) || self.leader.backups().await?.may_need_orphans(version) {
                 self.copier.has_orphans_since = Some(self.leader.now());
                 return Ok(());
             }

@@ -40,6 +40,8 @@ pub struct Copier {
     /// A backup that takes several rounds: its interval and its offsets.
     backup: Option<(i64, Range<Offset>)>,
     replacement: Option<Replacement>,
+    /// When the last replacement was committed, or else when this copier began.
+    replaced_at: WallTime,
     last_swap: Option<LastSwap>,
     expired: Option<Expired>,
     /// The committed manifest, and the metadata version at which this copier first read it.
@@ -88,6 +90,7 @@ impl Copier {
             backed_up: None,
             backup: None,
             replacement: None,
+            replaced_at: now,
             last_swap: None,
             expired: None,
             first_read: None,
@@ -168,8 +171,11 @@ impl<L: Leader> Round<'_, L> {
             _ => {}
         }
         // Also after a failure, because only deleting frees a full bucket.
-        let deleted = self.delete_unused().await;
-        changed.and_then(|progress| deleted.map(|()| progress))
+        match (changed, self.delete_unused().await) {
+            // A store that refuses deletions must not hold up copying. The last round reports the error.
+            (Ok(Progress::More), Err(CopyError::Bucket(BucketError::Failed(_)))) => Ok(Progress::More),
+            (changed, deleted) => changed.and_then(|progress| deleted.map(|()| progress)),
+        }
     }
 
     /// The metadata knows of a folder before it has objects, so that they go with the topic.

@@ -1,5 +1,5 @@
 use raftsman_metadata::RemoteLogUse;
-use raftsman_tiering::{Bucket, Copier, SnapshotName, is_incomplete};
+use raftsman_tiering::{Bucket, Copier, ListedBackups, SnapshotName, is_incomplete};
 
 use crate::leader::{DELAY_MS, ListLeader, State, at_once};
 
@@ -123,4 +123,44 @@ fn snapshots_are_ordered_by_generation_and_version_whatever_the_clock_says() {
     keys.iter().for_each(|key| at_once(leader.put(key, Vec::new())).unwrap());
     let listed = at_once(SnapshotName::list(&leader, "cluster")).unwrap();
     assert_eq!(Vec::from_iter(listed.iter().map(|name| name.key("cluster"))), keys);
+}
+
+#[test]
+fn erased_values_leave_the_backup_of_a_large_log_after_the_delay() {
+    let (leader, mut copier) = backed_up(|state| (state.is_compacted, state.bytes) = (true, 1 << 30));
+    leader.after(&mut copier, |state| (state.removed, state.compacted_upto) = ([0].into(), 1)).unwrap();
+    leader.state.lock().now_ms -= 1;
+    leader.after(&mut copier, |state| (state.removed, state.compacted_upto) = ([0, 1].into(), 2)).unwrap();
+    assert_eq!(leader.offsets(&leader.remote()).unwrap(), [1, 2]);
+    leader.after(&mut copier, |_| ()).unwrap();
+    assert_eq!(leader.offsets(&leader.remote()).unwrap(), [2]);
+}
+
+#[test]
+fn refused_deletions_do_not_hold_up_a_backlog() {
+    let (leader, mut copier) = backed_up(|_| ());
+    leader.after(&mut copier, |state| state.end = 4).unwrap();
+    leader.after(&mut copier, |state| (state.end, state.refuses_deletes) = (40, true)).unwrap_err();
+    assert_eq!(leader.remote().end, 40);
+}
+
+#[test]
+fn restored_metadata_keeps_later_backups_before_its_own_first_snapshot() {
+    let (leader, mut copier) = backed_up(|_| ());
+    let earlier = leader.remote();
+    leader.after(&mut copier, |state| (state.end, state.metadata_version) = (4, 100)).unwrap();
+    take_snapshot(&leader);
+    let (listed, mut copier) = (leader.remote(), leader.copier(2));
+    leader.after(&mut copier, |state| (state.remote, state.metadata_version) = (Some(earlier), 10)).unwrap();
+    assert_eq!(leader.offsets(&listed).unwrap(), [0, 1, 2, 3]);
+}
+
+#[test]
+fn only_leftover_snapshots_of_an_earlier_release_let_retention_continue() {
+    let leader = ListLeader::default();
+    for (name, is_protected) in [("5", false), ("6-0", true)] {
+        at_once(leader.put(&format!("cluster/backups/0000000000000-{name}.snapshot"), Vec::new())).unwrap();
+        let listed = at_once(ListedBackups::load(&leader, "cluster")).unwrap();
+        assert_eq!((listed.may_need(9), listed.without_legacy_leftovers().may_need(9)), (true, is_protected));
+    }
 }

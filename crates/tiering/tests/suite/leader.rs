@@ -36,6 +36,9 @@ pub struct State {
     pub is_paused: bool,
     /// Whether the bucket refuses writes.
     pub is_full: bool,
+    pub refuses_deletes: bool,
+    pub bytes: u64,
+    pub compacted_upto: Offset,
     /// Runs during the next write to the bucket.
     pub during_put: Option<fn(&mut State)>,
     pub metadata_version: u64,
@@ -118,7 +121,10 @@ impl Bucket for ListLeader {
     }
 
     fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()> {
-        self.bucket.delete(keys)
+        match self.state.lock().refuses_deletes {
+            true => Box::pin(async { Err(BucketError::Failed("access is denied".to_owned())) }),
+            false => self.bucket.delete(keys),
+        }
     }
 
     fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
@@ -169,7 +175,8 @@ impl Leader for ListLeader {
             swaps: state.removed.len() as u64,
             uncopied: uncopied.into_iter().collect(),
             continues_remote: true,
-            ..LocalLog::default()
+            bytes: state.bytes,
+            compacted_upto: state.compacted_upto,
         })
     }
 

@@ -26,7 +26,10 @@ impl Remote {
         }
         let cluster_id = core.image().cluster_id.clone();
         let cluster_id = cluster_id.ok_or_else(|| BucketError::Failed("the cluster id is not known yet".to_owned()))?;
-        let listed = ListedBackups::load(&self.copying, &cluster_id).await;
+        let mut listed = ListedBackups::load(&self.copying, &cluster_id).await;
+        if self.config.backup_interval.is_none() {
+            listed = listed.map(ListedBackups::without_legacy_leftovers);
+        }
         *cached = Some((listed.clone(), core.now() + self.config.task_interval.min(self.config.delete_delay) / 2));
         listed
     }

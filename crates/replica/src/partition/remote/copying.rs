@@ -175,7 +175,9 @@ impl Leader for CopyingLeader {
     }
 
     fn unique_name(&self) -> String {
-        format!("{}-{}", self.partition.core.broker_epoch().0.unsigned_abs(), self.partition.core.next_id())
+        // The time is needed because both epochs repeat after the metadata was restored from a copy.
+        let core = &self.partition.core;
+        format!("{}-{}-{}", core.broker_epoch().0.unsigned_abs(), core.next_id(), self.now().0.unsigned_abs())
     }
 
     async fn turn(&self) -> Result<OwnedSemaphorePermit, CopyError> {
