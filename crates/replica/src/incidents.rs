@@ -50,6 +50,7 @@ pub(crate) enum Incident {
     },
     Deleted(&'static str),
     SetAside(&'static str),
+    InvalidSetting(String),
     Lost,
     NeverCreated,
     Leaderless(&'static str),
@@ -122,6 +123,9 @@ impl Incident {
             ),
             Incident::Deleted(reason) => format!("deleted the replicas of {partitions}: {reason}"),
             Incident::SetAside(reason) => format!("the replicas of {partitions} are renamed and kept: {reason}"),
+            Incident::InvalidSetting(error) => {
+                format!("records of {partitions} do not expire until this is corrected with kafka-configs: {error}")
+            }
             Incident::Lost => {
                 format!("the replicas of {partitions} are lost, and their records: this broker registers without them")
             }

@@ -31,6 +31,8 @@ pub(crate) struct TopicSettings {
     /// Replicas that are throttled by their own broker while they are not in sync.
     pub throttled_followers: Arc<ThrottledReplicas>,
     pub schema_validation: Option<SchemaValidation>,
+    /// A setting that the operator has to correct.
+    pub invalid: Option<String>,
     target_compression: TargetCompression,
     max_decompressed_record_bytes: usize,
     timestamp_before_max_ms: i64,
@@ -38,13 +40,9 @@ pub(crate) struct TopicSettings {
 }
 
 impl TopicSettings {
-    /// The settings that apply to a topic on this broker. An invalid value is logged and never
-    /// causes a deletion.
+    /// The settings that apply to a topic on this broker. An invalid value never causes a deletion.
     fn of(topic: &str, image: &MetadataImage, config: &ReplicaConfig) -> TopicSettings {
         let (settings, invalid) = image.topic_config_or_keep(topic, config.broker_id, &config.file);
-        if let Some(error) = &invalid {
-            tracing::warn!(topic, "records do not expire until this setting is corrected with kafka-configs: {error}");
-        }
         TopicSettings {
             max_decompressed_record_bytes: settings.max_decompressed_message_bytes.max(0) as usize,
             timestamp_before_max_ms: settings.message_timestamp_before_max_ms,
@@ -52,6 +50,7 @@ impl TopicSettings {
             fetch_settings: FetchSettings { down_conversion: settings.message_downconversion_enable },
             deletes_records: settings.cleanup_policy.delete || (!settings.cleanup_policy.compact && invalid.is_none()),
             tiering: tiering(&settings),
+            invalid: invalid.as_ref().map(ToString::to_string),
             schema_validation: image.schema_validation(topic),
             target_compression: target_compression(&settings),
             throttled_leaders: Arc::new(settings.leader_throttled_replicas.clone()),
@@ -285,6 +284,7 @@ mod tests {
             throttled_leaders: Arc::new(ThrottledReplicas::All),
             throttled_followers: Arc::new(ThrottledReplicas::parse("1:2")),
             schema_validation: None,
+            invalid: None,
             target_compression: TargetCompression::Codec { codec: Compression::Zstd, level: Some(5) },
             max_decompressed_record_bytes: 107,
             timestamp_before_max_ms: 110,

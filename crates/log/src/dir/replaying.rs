@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use raftsman_types::TopicIdPartition;
+use raftsman_types::{TopicIdPartition, TopicPartition};
 
 use super::syncing::in_parallel;
 use super::{DirectoryError, LogDirectory, PartitionDirectory};
@@ -23,10 +23,10 @@ impl LogDirectory {
     ///
     /// # Errors
     /// Storage, or a journal that is damaged or out of date. The journal is kept then.
-    pub fn replay_journal(&self, replicas: &[PartitionDirectory]) -> Result<Replayed, DirectoryError> {
+    pub fn replay_journal(&self, found: &[PartitionDirectory]) -> Result<Replayed, DirectoryError> {
         let mut replayed = Replayed::default();
         if let Some(content) = JournalContent::read(&*self.fs, &self.path)? {
-            let with_id = replicas.iter().filter_map(|replica| {
+            let with_id = found.iter().filter_map(|replica| {
                 Some((TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition }, replica))
             });
             let replicas: Vec<_> = with_id.filter(|(at, _)| content.has(*at)).collect();
@@ -42,6 +42,7 @@ impl LogDirectory {
             };
             let matched: BTreeSet<TopicIdPartition> = replicas.iter().map(|(at, _)| *at).collect();
             replayed.unmatched = content.partitions().filter(|at| !matched.contains(at)).collect();
+            self.save_unmatched(&content, &replayed.unmatched, found)?;
         }
         if let Some(example) = replayed.unmatched.first() {
             tracing::warn!(
@@ -54,6 +55,26 @@ impl LogDirectory {
         }
         self.journal.remove()?;
         Ok(replayed)
+    }
+
+    /// Saves the entries that may belong to a replica whose folder has disappeared. A replica that the
+    /// broker has deleted or moved is no longer in the checkpoint file.
+    fn save_unmatched(
+        &self,
+        content: &JournalContent,
+        unmatched: &BTreeSet<TopicIdPartition>,
+        found: &[PartitionDirectory],
+    ) -> Result<(), DirectoryError> {
+        if unmatched.is_empty() {
+            return Ok(());
+        }
+        let mut missing = self.read_recovery_points()?;
+        for replica in found.iter().filter(|replica| replica.topic_id.is_some()) {
+            missing.remove(&TopicPartition { topic: replica.topic.as_str().into(), partition: replica.partition });
+        }
+        let numbers: BTreeSet<i32> = missing.keys().map(|name| name.partition).collect();
+        let mut needed = unmatched.iter().filter(|at| numbers.contains(&at.partition));
+        Ok(needed.try_for_each(|at| content.save(&*self.fs, *at, &self.path))?)
     }
 
     fn write_durably(

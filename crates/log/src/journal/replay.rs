@@ -9,6 +9,7 @@ use raftsman_types::{Offset, TopicIdPartition};
 
 use super::file::{Lap, NAME_PREFIX};
 use super::format::{Entry, decode_file, length_of};
+use crate::atomic_file::write_renamed;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{FileSystem, OpenMode, read_full_at};
 use crate::meta_file::lacks_journal_mark;
@@ -98,6 +99,24 @@ impl JournalContent {
                 self.segments.entry(at).or_default().retain(|base_offset, _| *base_offset >= below);
             }
         }
+    }
+
+    /// Saves a partition's entries in files that are named after their segments and positions.
+    pub(crate) fn save(&self, fs: &dyn FileSystem, at: TopicIdPartition, directory: &Path) -> Result<(), StorageError> {
+        for (base_offset, runs) in self.segments.get(&at).into_iter().flatten() {
+            for run in runs {
+                let path = directory
+                    .join(format!("unreplayed_{}-{}_{base_offset:020}_{}", at.topic_id, at.partition, run.position));
+                write_renamed(fs, &path, &run.pieces.concat(), true)?;
+                tracing::error!(
+                    file = %path.display(),
+                    "saved the last records of a replica that is missing; unless another broker has them, write the file \
+                     into {base_offset:020}.log at byte {} before you put the replica back",
+                    run.position
+                );
+            }
+        }
+        fs.sync_directory(directory).context("sync", directory)
     }
 
     /// Writes a partition's entries into the segments in its directory. Returns how many bytes

@@ -1,13 +1,13 @@
 //! Replicas that are not on this broker's disks, or cannot be used. `startup::absent` finds them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use raftsman_metadata::{MetadataImage, PartitionImage, RecoveryState};
-use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
+use raftsman_types::{BrokerId, DirectoryId, Offset, TopicIdPartition, TopicPartition};
 
 use crate::partition::directory::Directory;
 use crate::requests::absence::Absence;
@@ -20,6 +20,9 @@ pub(crate) struct DamagedReplica {
     /// when the replica is copied again.
     pub is_intact: bool,
 }
+
+/// The recovery points that other log directories had at startup for replicas that were opened.
+pub(crate) type FlushedElsewhere = BTreeMap<(TopicIdPartition, DirectoryId), Offset>;
 
 #[derive(Default)]
 pub(crate) struct AbsentReplicas {
@@ -36,6 +39,9 @@ pub(crate) struct AbsentReplicas {
     pub in_failed_directory: Mutex<BTreeSet<TopicIdPartition>>,
     /// Replicas of deleted or undeleted topics whose files are gone.
     pub files_lost: Mutex<BTreeSet<TopicIdPartition>>,
+    pub flushed_elsewhere: FlushedElsewhere,
+    /// Replicas that were opened although the metadata has them in a directory that has failed.
+    pub displaced: Mutex<BTreeSet<TopicIdPartition>>,
     pub missing: Mutex<MissingReplicas>,
     pub is_missing_some: AtomicBool,
 }
@@ -46,7 +52,7 @@ pub struct MissingReplicas {
     /// They existed, so records in them may be lost.
     pub gone: BTreeSet<TopicIdPartition>,
     /// Nothing shows that they ever existed. No record was acknowledged while the metadata counted
-    /// on them.
+    /// on them. Also has replicas that exist, but may be outdated.
     pub never_made: BTreeSet<TopicIdPartition>,
 }
 
@@ -62,10 +68,6 @@ pub(crate) fn relies_on_old_files(
 }
 
 impl AbsentReplicas {
-    pub fn new(gone: BTreeSet<TopicPartition>, incomplete: BTreeSet<TopicPartition>) -> AbsentReplicas {
-        AbsentReplicas { gone, incomplete, ..AbsentReplicas::default() }
-    }
-
     /// Why this broker has no replica of a partition.
     pub fn reason(&self, at: TopicIdPartition) -> Absence {
         if self.in_failed_directory.lock().contains(&at) { Absence::Offline } else { Absence::NotHere }

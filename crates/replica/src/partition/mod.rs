@@ -217,6 +217,14 @@ impl Partition {
             state.remote.changed();
             drop(state);
             self.queue_copier();
+            self.report_invalid_setting();
+        }
+    }
+
+    pub fn report_invalid_setting(&self) {
+        let invalid = self.settings.read().invalid.clone();
+        if let Some(error) = invalid {
+            self.incident(Incident::InvalidSetting(error));
         }
     }
 

@@ -56,6 +56,7 @@ impl ReplicaManager {
                 self.inner.moves.forget_chosen(&name);
                 let partition = Partition::new(Arc::clone(core), at, name.topic, directory, log, 0, settings);
                 self.inner.partitions.write().insert(at, Arc::clone(&partition));
+                partition.report_invalid_setting();
                 Some(partition)
             }
             Err(error) if error.is_out_of_space() => {

@@ -174,7 +174,9 @@ impl ReplicaManager {
             return self.report_failed_directory(at, state);
         };
         let directory = self.inner.moves.announced(at).unwrap_or(partition.directory().id);
-        core.link.replica_is_in(at, directory, recorded_directory(state, me).unwrap_or(DirectoryId::ZERO));
+        if self.may_report_directory(at, state) {
+            core.link.replica_is_in(at, directory, recorded_directory(state, me).unwrap_or(DirectoryId::ZERO));
+        }
         partition.set_remote_log(image.remote_logs.get(&at));
         match state.leader {
             Some(leader) if leader == me => {

@@ -81,6 +81,6 @@ impl TopicSettings {
             producer_id_expiration_ms: i64::MAX,
             ..defaults.log
         };
-        TopicSettings { log, tiering: Policy::default(), deletes_records: false, ..defaults }
+        TopicSettings { log, tiering: Policy::default(), deletes_records: false, invalid: None, ..defaults }
     }
 }

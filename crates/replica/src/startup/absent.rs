@@ -20,6 +20,7 @@ use crate::ReplicaManager;
 use crate::bookkeeping::absent::{MissingReplicas, relies_on_old_files};
 use crate::disk::recorded_directory;
 use crate::incidents::{Incident, REPLICA_MISSING};
+use crate::partition::Partition;
 
 /// Where a replica may be that was not found.
 enum ReplicaLocation {
@@ -50,10 +51,11 @@ impl ReplicaManager {
         let is_taken = |name: &TopicPartition| directory_names.contains(OsStr::new(&name.to_string()));
         for at in self.assigned(image) {
             let Some((topic, state)) = image.topic(at.topic_id).zip(image.partition(at)) else { continue };
-            if self.inner.partitions.read().contains_key(&at)
-                || self.inner.damaged.lock().contains_key(&at)
-                || self.is_kept(at)
-            {
+            let replica = self.inner.partitions.read().get(&at).cloned();
+            if let Some(replica) = replica.as_ref().filter(|_| at_start) {
+                self.check_location(replica, state, &mut missing);
+            }
+            if replica.is_some() || self.inner.damaged.lock().contains_key(&at) || self.is_kept(at) {
                 continue;
             }
             if let ReplicaLocation::FailedDirectory = self.location_of(at, state, at_start) {
@@ -87,6 +89,38 @@ impl ReplicaManager {
             );
         }
         absent.set_missing(missing);
+    }
+
+    /// A replica in another directory than the metadata names may be an old copy on a disk that has
+    /// returned, unless it is the source of a move.
+    fn check_location(&self, replica: &Partition, state: &PartitionImage, missing: &mut MissingReplicas) {
+        let (absent, at, me) = (&self.inner.absent, replica.at, self.inner.core.me());
+        let target = self.inner.moves.copy_of(at).map(|copy| copy.directory().id);
+        let is_unexpected =
+            |id: &DirectoryId| ![Some(DirectoryId::ZERO), Some(replica.directory().id), target].contains(&Some(*id));
+        let Some(recorded) = recorded_directory(state, me).filter(is_unexpected) else { return };
+        let holders = state.holders();
+        let is_outdated = absent.flushed_elsewhere.get(&(at, recorded)).is_some_and(|end| *end > replica.log_end().end);
+        if self.may_be_in_failed_directory(at, state) {
+            absent.displaced.lock().insert(at);
+        } else if is_outdated && (holders.contains(&me) || state.last_known_leader == Some(me)) {
+            self.inner
+                .core
+                .incident(Incident::Lost, || format!("{}, of which only an older copy is left", replica.name()));
+            missing.gone.insert(at);
+        } else if holders.contains(&me) && holders.len() > 1 {
+            missing.never_made.insert(at);
+        }
+    }
+
+    /// Whether the controller may learn the directory of a replica. That would let a copy that may be
+    /// outdated lead in place of the recorded one.
+    pub(crate) fn may_report_directory(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
+        let mut displaced = self.inner.absent.displaced.lock();
+        if state.leader.is_some() {
+            displaced.remove(&at);
+        }
+        !displaced.contains(&at) && !self.has_missing()
     }
 
     /// Removes the recovery points of unopened replicas that no longer belong on this broker.

@@ -11,10 +11,11 @@ use std::time::Duration;
 use raftsman_log::dir::KeptPartition;
 use raftsman_metadata::PartitionImage;
 use raftsman_replication::epochs::LogComparison;
-use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition};
 
 use crate::ReplicaManager;
 use crate::disk::recorded_directory;
+use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::directory::Directory;
 use crate::settings::CurrentImage;
@@ -25,10 +26,21 @@ enum Candidate {
     Kept(Arc<Directory>, KeptPartition),
 }
 
+/// A copy that was not chosen.
+struct UnusedCopy {
+    directory: DirectoryId,
+    path: PathBuf,
+    offsets: Range<Offset>,
+    is_redundant: bool,
+    /// The path and offsets of the chosen copy.
+    chosen: String,
+}
+
 impl ReplicaManager {
     /// Leaves one copy of each replica, apart from future replicas.
     pub(super) fn resolve_duplicates(&self, image: &CurrentImage) {
         let core = &self.inner.core;
+        let mut unused = Vec::new();
         for (at, mut candidates) in self.duplicates() {
             let state = image.partition(at).or(image.deleted_partition(at));
             let chosen = candidates.swap_remove(choose(&candidates, state.map(|state| &**state), core.me()));
@@ -39,7 +51,13 @@ impl ReplicaManager {
                 replica.set_settings(&image.settings(at.topic_id, &core.config));
                 self.inner.partitions.write().insert(at, Arc::clone(replica));
             }
-            candidates.iter().for_each(|other| self.put_away(other, &chosen));
+            unused.extend(candidates.iter().map(|other| self.close_unused(other, &chosen)));
+        }
+        for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
+            let here = unused.iter().filter(|copy| copy.directory == directory.id);
+            let (redundant, different): (Vec<_>, Vec<_>) = here.partition(|copy| copy.is_redundant);
+            self.delete_redundant(directory, &redundant);
+            self.keep_different(directory, &different);
         }
     }
 
@@ -60,8 +78,7 @@ impl ReplicaManager {
         found
     }
 
-    fn put_away(&self, other: &Candidate, chosen: &Candidate) {
-        let (core, directory, path) = (&self.inner.core, other.directory(), [other.path()]);
+    fn close_unused(&self, other: &Candidate, chosen: &Candidate) -> UnusedCopy {
         let offsets = other.offsets();
         let is_redundant = offsets.is_empty() || (chosen.offsets().start <= offsets.start && chosen.agrees_with(other));
         match other {
@@ -69,31 +86,45 @@ impl ReplicaManager {
                 copy.end_copy();
                 self.inner.moves.forget(copy);
             }
-            Candidate::Kept(_, kept) => {
+            Candidate::Kept(directory, kept) => {
                 directory.kept.take(kept.at);
             }
         }
-        if directory.is_offline() {
-            return;
-        }
-        let used = format!("{} (offsets {:?})", chosen.path().display(), chosen.offsets());
-        if is_redundant {
-            tracing::warn!(
-                "a replica is in two log directories: {used} is used and has all records of {}, which is deleted",
-                path[0].display()
-            );
-            directory.retire(core, &path, Duration::ZERO);
-            return;
-        }
-        match directory.files.set_strays_aside(&path) {
-            Ok(renamed) => tracing::error!(
-                "a replica is in two log directories: {used} is used, and {} (offsets {offsets:?}) is kept because it may have \
-                 other records; compare them with kafka-dump-log",
-                renamed[0].display()
-            ),
-            Err(error) => directory.fail(core, &error),
+        let chosen = format!("{} (offsets {:?})", chosen.path().display(), chosen.offsets());
+        UnusedCopy { directory: other.directory().id, path: other.path(), offsets, is_redundant, chosen }
+    }
+
+    fn delete_redundant(&self, directory: &Arc<Directory>, copies: &[&UnusedCopy]) {
+        let (core, paths) = (&self.inner.core, paths_of(copies));
+        if !paths.is_empty() && directory.retire(core, &paths, Duration::ZERO) {
+            for path in paths {
+                core.incident(Incident::Deleted("another log directory has all their records"), || {
+                    path.display().to_string()
+                });
+            }
         }
     }
+
+    fn keep_different(&self, directory: &Arc<Directory>, copies: &[&UnusedCopy]) {
+        if copies.is_empty() {
+            return;
+        }
+        let renamed = match directory.files.set_strays_aside(&paths_of(copies)) {
+            Ok(renamed) => renamed,
+            Err(error) => return directory.fail(&self.inner.core, &error),
+        };
+        for (UnusedCopy { chosen, offsets, .. }, path) in copies.iter().zip(renamed) {
+            tracing::error!(
+                "a replica is in two log directories: {chosen} is used, and {} (offsets {offsets:?}) is kept because it may \
+                 have other records; compare them with kafka-dump-log",
+                path.display()
+            );
+        }
+    }
+}
+
+fn paths_of(copies: &[&UnusedCopy]) -> Vec<PathBuf> {
+    copies.iter().map(|copy| copy.path.clone()).collect()
 }
 
 /// The index of the copy to use: the one in the directory that the metadata names, unless a longer

@@ -68,7 +68,12 @@ impl ReplicaManager {
                 directories: opened.directories.into(),
                 moves: Arc::default(),
                 unusable: opened.unusable,
-                absent: AbsentReplicas::new(opened.gone, opened.incomplete),
+                absent: AbsentReplicas {
+                    gone: opened.gone,
+                    incomplete: opened.incomplete,
+                    flushed_elsewhere: opened.flushed_elsewhere,
+                    ..AbsentReplicas::default()
+                },
                 partitions: RwLock::new(opened.partitions),
                 damaged: Mutex::new(opened.damaged),
                 pending_replicas: Mutex::default(),

@@ -11,7 +11,7 @@ use raftsman_log::{FlushTicket, LogError};
 use raftsman_types::{BrokerEpoch, Offset, TopicIdPartition, TopicPartition};
 
 use crate::background::checkpoints::write_checkpoints;
-use crate::bookkeeping::absent::DamagedReplica;
+use crate::bookkeeping::absent::{DamagedReplica, FlushedElsewhere};
 use crate::disk::log_memory::LogMemory;
 use crate::manager::Replicas;
 use crate::partition::Partition;
@@ -49,6 +49,7 @@ pub(crate) struct FoundReplicas {
     pub gone: BTreeSet<TopicPartition>,
     /// Replicas whose creation was interrupted when this broker was killed.
     pub incomplete: BTreeSet<TopicPartition>,
+    pub flushed_elsewhere: FlushedElsewhere,
     pub clean_shutdown_epoch: BrokerEpoch,
 }
 
@@ -81,6 +82,7 @@ pub(crate) fn open(
         copies: Vec::new(),
         gone: BTreeSet::new(),
         incomplete: BTreeSet::new(),
+        flushed_elsewhere: FlushedElsewhere::new(),
         clean_shutdown_epoch: BrokerEpoch::NONE,
     };
     let (mut clean_epochs, mut failures) = (Vec::new(), Vec::new());
@@ -137,21 +139,26 @@ impl FoundReplicas {
 
     /// A replica that was opened in any directory is not missing in another one, from which it may
     /// have moved.
-    fn forget_unopened_elsewhere(&self) {
-        let name =
-            |whole: &Arc<Partition>| TopicPartition { topic: Arc::clone(&whole.topic), partition: whole.at.partition };
-        let whole: BTreeSet<TopicPartition> = self.partitions.values().chain(&self.copies).map(name).collect();
-        for directory in &self.directories {
-            directory.unopened.lock().retain(|name, _| !whole.contains(name));
+    fn forget_unopened_elsewhere(&mut self) {
+        for replica in self.partitions.values().chain(&self.copies) {
+            let name = TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition };
+            for directory in &self.directories {
+                if let Some(flushed) = directory.unopened.lock().remove(&name)
+                    && directory.id != replica.directory().id
+                {
+                    self.flushed_elsewhere.insert((replica.at, directory.id), flushed);
+                }
+            }
         }
     }
 
     /// A damaged replica does not count if another log directory has a whole one.
     fn set_damaged_doubles_aside(&mut self, core: &Core) {
         let partitions = &self.partitions;
+        let reason = "they are corrupt, and another log directory has a copy, which may be older";
         self.damaged.retain(|at, replica| {
             !partitions.contains_key(at)
-                || !replica.directory.set_strays_aside(core, std::slice::from_ref(&replica.path))
+                || !replica.directory.set_aside(core, std::slice::from_ref(&replica.path), reason)
         });
     }
 

@@ -2,15 +2,16 @@
 
 use std::path::Path;
 
-use raftsman_log::fs::FileSystem;
+use raftsman_log::fs::{FileSystem, OpenMode};
 
+use super::cluster::AT;
 use super::moving_directories::broker::{B, Broker, PATHS};
 use super::stale_metadata::{broker_with_old_records, clean_up};
 
 /// Runs the broker with a new, empty replica in its second directory, and then with both.
 fn with_second_copy(broker: &mut Broker, meanwhile: impl FnOnce(&mut Broker)) {
     let (replica, hidden) = (Path::new("/a/orders-0"), Path::new("/hidden"));
-    let led = (**broker.image.partition(super::cluster::AT).unwrap()).clone();
+    let led = (**broker.image.partition(AT).unwrap()).clone();
     broker.change_partition(|state| (state.leader, state.isr, state.directories) = (None, Vec::new(), vec![B]));
     assert!(broker.replicas.manager().shutdown());
     broker.fs.rename(replica, hidden).unwrap();
@@ -45,7 +46,48 @@ fn copies_that_have_diverged_are_both_kept_whichever_is_longer() {
         let mut broker = broker_with_old_records();
         with_second_copy(&mut broker, |broker| (0..count).for_each(|_| broker.produce("new")));
         assert_eq!((broker.values().len(), strays(&broker)), (count, [1, 0]));
-        let settings = broker.replicas.manager().partition(super::cluster::AT).unwrap().settings_for_copy();
+        let settings = broker.replicas.manager().partition(AT).unwrap().settings_for_copy();
         assert_eq!((settings.log.retention_ms, settings.log.segment_bytes), (-1, 1000));
     }
+}
+
+#[test]
+fn an_older_copy_is_not_claimed_in_place_of_one_that_is_missing_or_corrupt() {
+    let damages: [fn(&Broker); 2] = [
+        |broker| broker.fs.rename(Path::new("/b/orders-0"), Path::new("/gone")).unwrap(),
+        |broker| broker.fs.remove_file(Path::new("/b/orders-0/00000000000000000000.log")).unwrap(),
+    ];
+    for damage in damages {
+        let mut broker = Broker::start();
+        broker.produce("old");
+        with_second_copy(&mut broker, |broker| {
+            (0..2).for_each(|_| broker.produce("new"));
+            assert!(broker.replicas.manager().shutdown());
+            damage(broker);
+        });
+        assert!(broker.replicas.manager().missing().gone.contains(&AT));
+        assert_eq!(broker.image.partition(AT).unwrap().directories, [B]);
+    }
+}
+
+#[test]
+fn journalled_records_of_a_folder_that_is_missing_for_one_start_can_be_put_back() {
+    let mut broker = Broker::start();
+    (0..3).for_each(|_| broker.produce("in the segment"));
+    broker.writes_behind = false;
+    broker.produce("in the journal");
+    let (replica, hidden) = (Path::new("/a/orders-0"), Path::new("/hidden"));
+    broker.fs.kill();
+    broker.fs.rename(replica, hidden).unwrap();
+    broker.reopen(false);
+    let mut names = broker.fs.list(Path::new("/a")).unwrap().into_iter().map(|entry| entry.name);
+    let name = names.find(|name| name.starts_with("unreplayed_")).unwrap();
+    let saved = broker.fs.open(&Path::new("/a").join(&name), OpenMode::Read).unwrap();
+    let mut bytes = vec![0; saved.length().unwrap() as usize];
+    assert_eq!(saved.read_at(&mut bytes, 0).unwrap(), bytes.len());
+    let segment = broker.fs.open(&hidden.join("00000000000000000000.log"), OpenMode::ReadWrite).unwrap();
+    segment.write_all_at(&bytes, name.rsplit('_').next().unwrap().parse().unwrap()).unwrap();
+    broker.fs.rename(hidden, replica).unwrap();
+    broker.restart(false);
+    assert_eq!(broker.values(), broker.acked);
 }
