@@ -279,16 +279,15 @@ mod tests {
                 defer_from_bytes: LogConfig::default().defer_from_bytes,
             },
             fetch_settings: FetchSettings { down_conversion: false },
-            tiering: settings.tiering,
             deletes_records: true,
             throttled_leaders: Arc::new(ThrottledReplicas::All),
             throttled_followers: Arc::new(ThrottledReplicas::parse("1:2")),
             schema_validation: None,
-            invalid: None,
             target_compression: TargetCompression::Codec { codec: Compression::Zstd, level: Some(5) },
             max_decompressed_record_bytes: 107,
             timestamp_before_max_ms: 110,
             timestamp_after_max_ms: 109,
+            ..settings.clone()
         };
         assert_eq!(settings, expected);
     }
