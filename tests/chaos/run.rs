@@ -115,8 +115,6 @@ impl Run {
             // Clients that make no progress may have ended with an error, which explains it.
             Err(stuck) => {
                 let outcome = workload.finish().map_err(|error| format!("{error}; {stuck} after {story:?}"))?;
-                // A timeout is retried by the test runner, so the message may start like one only
-                // if there is no finding.
                 let finding = outcome.failure().map_or_else(String::new, |failure| failure + "; ");
                 return Err(format!("{finding}{stuck} after {story:?}\n{}", outcome.evidence));
             }

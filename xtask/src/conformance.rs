@@ -148,9 +148,9 @@ fn failures(outcomes: &BTreeMap<Test, Outcome>) -> impl Iterator<Item = (&Test, 
     outcomes.iter().filter(|(_, outcome)| !["passed", "skipped"].contains(&outcome.result.as_str()))
 }
 
-/// How many tests may be repeated: as many as in `cargo xtask test`, or one in a hundred.
+/// How many tests may be retried. More timeouts are unlikely to come from a busy machine.
 fn repeats_max(outcomes: &BTreeMap<Test, Outcome>) -> usize {
-    crate::test::REPEATS_MAX.max(outcomes.len() / 100)
+    (outcomes.len() / 100).max(5)
 }
 
 /// The methods and classes whose only failures are timeouts. Many of Kafka's tests

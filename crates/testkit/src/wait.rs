@@ -1,5 +1,4 @@
-//! Waiting for conditions. `cargo xtask test` repeats a failed test only if its message starts like
-//! that of [`timed_out`], so no other failure may use these words.
+//! Waiting for conditions.
 
 use std::time::{Duration, Instant};
 

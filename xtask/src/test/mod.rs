@@ -13,12 +13,8 @@ use std::time::Instant;
 use catalog::{Test, Tier};
 use pool::Pool;
 use report::Report;
-use verdict::Verdict;
 
 const SEE_HELP: &str = "see `cargo xtask test --help`";
-/// How many tests may be repeated after a timeout. More timeouts are unlikely to come from a busy
-/// machine.
-pub const REPEATS_MAX: usize = 5;
 
 #[derive(clap::Args)]
 pub struct Arguments {
@@ -79,14 +75,6 @@ pub fn run_shown(names: &[String], environment: &[(&str, &str)]) -> Result<(), S
 fn run_tests(tests: Vec<Test>, left_out: &[Test], mut pool: Pool) -> Result<(), String> {
     let began = Instant::now();
     let mut report = Report::new(tests.len(), std::env::var("CI").as_deref() == Ok("true"));
-    let mut timed_out = Vec::new();
-    pool.run(tests, pool::SIDE_BY_SIDE, |run| match &run.verdict {
-        Verdict::TimedOut(wait) if timed_out.len() < REPEATS_MAX => {
-            report.add_repeat(&run, wait);
-            timed_out.push(run.test);
-        }
-        _ => report.add(&run),
-    })?;
-    pool.run(timed_out, pool::ALONE, |run| report.add(&run))?;
+    pool.run(tests, |run| report.add(&run))?;
     report.finish(left_out, began.elapsed())
 }

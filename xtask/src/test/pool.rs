@@ -20,8 +20,7 @@ use crate::cargo::{TestProgram, binary};
 use crate::root::target;
 
 /// How many tests run at a time per core. Tests with clusters wait about half of the time.
-pub const SIDE_BY_SIDE: usize = 2;
-pub const ALONE: usize = 0;
+const TESTS_PER_CORE: usize = 2;
 const POLL_INTERVAL: Duration = Duration::from_millis(4);
 
 /// A test that has ended.
@@ -68,9 +67,9 @@ impl Pool {
         Ok(Pool { folder, environment, durations: durations.unwrap_or_default(), is_interrupted })
     }
 
-    /// Runs `per_core` tests at a time per core, but at least one, and reports each as it ends.
-    pub fn run(&mut self, mut tests: Vec<Test>, per_core: usize, mut ended: impl FnMut(Run)) -> Result<(), String> {
-        let at_once = (per_core * std::thread::available_parallelism().map_or(1, usize::from)).max(1);
+    /// Runs the tests, and reports each as it ends.
+    pub fn run(&mut self, mut tests: Vec<Test>, mut ended: impl FnMut(Run)) -> Result<(), String> {
+        let at_once = TESTS_PER_CORE * std::thread::available_parallelism().map_or(1, usize::from);
         // The longest tests start first (`pop` takes from the end), so that no core is idle while
         // the last one runs.
         tests.sort_by_key(|test| self.durations.get(&test.name).copied().unwrap_or_else(|| guess_ms(test)));

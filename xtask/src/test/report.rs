@@ -46,7 +46,7 @@ impl Report {
                 self.failed.push(format!("{name}: CI must not skip: {why}"));
                 "FAILED"
             }
-            Verdict::TimedOut(why) | Verdict::Failed(why) => {
+            Verdict::Failed(why) => {
                 self.failed.push(format!("{name}: {why}\n    {}", run.log.display()));
                 show_output(run);
                 "FAILED"
@@ -59,20 +59,13 @@ impl Report {
         }
     }
 
-    /// Notes a test that will run once more.
-    pub fn add_repeat(&mut self, run: &Run, wait: &str) {
-        show_output(run);
-        println!("{} will run once more, alone: {wait}", run.test.name);
-        self.repeated.push(format!("{}: {wait}", run.test.name));
-    }
-
     /// # Errors
     /// A test has failed.
     pub fn finish(self, others: &[Test], took: Duration) -> Result<(), String> {
         println!("\nThe tests took {:.0} s.", took.as_secs_f64());
         print!("{}", left_out(others));
         for (title, tests) in [
-            ("Repeated, because a wait ran out:", &self.repeated),
+            ("Kafka's own tests that were retried after a timeout:", &self.repeated),
             ("Skipped, because this machine lacks something:", &self.skipped),
             ("Failed:", &self.failed),
         ] {

@@ -1,8 +1,7 @@
 //! Judges a test by its exit status and its output.
 //!
-//! Only a test that timed out may be repeated, because a busy machine can cause that. Every other
-//! failure is final, and so is a panic that the test has not noticed, such as one in a task of a
-//! node.
+//! Every failure is final, including a timeout, which may be a hang. So is a panic that the test has
+//! not noticed, such as one in a task of a node.
 
 /// Precedes the location of a panic. The panic's message is on the next line.
 const PANIC: &str = " panicked at ";
@@ -16,8 +15,6 @@ pub enum Verdict {
     Passed,
     /// This machine lacks something that the test needs.
     Skipped(String),
-    /// The only failure was this timeout.
-    TimedOut(String),
     Failed(String),
 }
 
@@ -26,7 +23,6 @@ pub fn judge(exit_code: Option<i32>, output: &str) -> Verdict {
     let lines: Vec<&str> = output.lines().collect();
     let message = |at: usize| lines.get(at + 1).copied().unwrap_or_default();
     let panics: Vec<&str> = (0..lines.len()).filter(|at| lines[*at].contains(PANIC)).map(message).collect();
-    let first_fault = panics.iter().find(|message| !is_timeout(message));
     match (exit_code, &panics[..]) {
         (Some(0), _) if output.contains("running 0 tests") => Verdict::Failed("there is no such test".to_owned()),
         (Some(0), []) => Verdict::Passed,
@@ -37,21 +33,12 @@ pub fn judge(exit_code: Option<i32>, output: &str) -> Verdict {
             Verdict::Failed((*crash).to_owned())
         }
         (_, [only]) if let Some(why) = only.strip_prefix(SKIP) => Verdict::Skipped(why.to_owned()),
-        _ if let Some(fault) = first_fault => Verdict::Failed((*fault).to_owned()),
-        (_, [wait, ..]) => Verdict::TimedOut((*wait).to_owned()),
+        (_, [first, ..]) => Verdict::Failed((*first).to_owned()),
         (Some(code), []) => match lines.last().and_then(|line| line.strip_prefix(SKIP)) {
             Some(why) => Verdict::Skipped(why.to_owned()),
             None => Verdict::Failed(format!("it ended with code {code}")),
         },
     }
-}
-
-/// Whether a panic's message is that of the testkit's waits, of an expired `tokio::time::timeout`,
-/// or of a broker that has waited in vain for the active controller.
-fn is_timeout(message: &str) -> bool {
-    (message.starts_with("waited ") && message.contains(" in vain for "))
-        || message.ends_with(": Elapsed(())")
-        || message.contains(": the active controller did not answer")
 }
 
 #[cfg(test)]
@@ -65,15 +52,9 @@ mod tests {
     }
 
     #[test]
-    fn a_test_that_timed_out_may_be_repeated() {
-        for wait in [WAIT, "records come in time: Elapsed(())", "kafka-acls: the active controller did not answer"] {
-            assert_eq!(judge(Some(101), &panic(wait)), Verdict::TimedOut(wait.to_owned()));
-        }
-    }
-
-    #[test]
-    fn everything_else_is_final() {
+    fn timeouts_panics_and_crashes_fail_a_test() {
         for (code, output) in [
+            (Some(101), panic(WAIT)),
             (Some(101), panic("assertion failed: leader is in the ISR")),
             (Some(101), panic(&format!("1 lost [0-7]; {WAIT}"))),
             (Some(101), panic(WAIT) + "--- node 2 ---" + &panic("index out of bounds")),
