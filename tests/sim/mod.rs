@@ -2,6 +2,5 @@
 //! determines each run.
 
 mod reconfiguration;
-mod regressions;
 mod seeds;
 mod tiering;

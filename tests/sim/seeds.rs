@@ -1,4 +1,7 @@
 //! The first seeds, in parts that can run side by side. `cargo xtask sim` runs more.
+//!
+//! A seed produces a different run whenever the simulator or the product changes, so a seed that
+//! found a bug is not a regression test. Write a test next to the fixed code instead.
 
 use std::ops::Range;
 
@@ -28,9 +31,14 @@ fn seeds_17_to_33_break_no_rule() {
 }
 
 #[test]
+fn seeds_34_to_49_break_no_rule() {
+    check_all(34..50);
+}
+
+#[test]
 #[ignore = "long: more of the same"]
-fn seeds_34_to_199_break_no_rule() {
-    check_all(34..200);
+fn seeds_50_to_199_break_no_rule() {
+    check_all(50..200);
 }
 
 #[test]
