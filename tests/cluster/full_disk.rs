@@ -8,10 +8,9 @@ use std::time::Duration;
 use raftsman_client::{
     Client, ClientOptions, Consumer, ConsumerOptions, Delivery, Producer, ProducerOptions, ProducerRecord, StartAt,
 };
-use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require, wait_until};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, http, require, wait_until};
 use raftsman_types::TopicPartition;
 
-use crate::cluster::metrics::get;
 use crate::cluster::undelete::{check, deleted, write};
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -92,9 +91,9 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
     assert!((1..RECORDS).contains(&written.len()), "{} records were read", written.len());
     assert!(!sending.is_finished(), "there is no room for all of them");
 
-    assert!(get(health_address, "/health").contains(&format!("full: the disk of log directory {data}")));
+    assert!(http::get(health_address, "/health").contains(&format!("full: the disk of log directory {data}")));
     let full = |value: u8| format!("\nraftsman_log_directory_full{{directory=\"{data}\"}} {value}\n");
-    assert!(get(health_address, "/metrics").contains(&full(1)));
+    assert!(http::get(health_address, "/metrics").contains(&full(1)));
 
     disk.free_space();
     runtime
@@ -110,7 +109,7 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
     cluster.node(1).start();
     cluster.wait_until_listening();
     assert_eq!(runtime.block_on(read(&client, RECORDS)), numbers);
-    assert!(get(health_address, "/metrics").contains(&full(0)));
+    assert!(http::get(health_address, "/metrics").contains(&full(0)));
 
     // The node can also start on a full disk. It serves its records and reports the full disk.
     disk.fill(1 << 20);
@@ -118,7 +117,7 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
     cluster.node(1).start();
     cluster.wait_until_listening();
     assert_eq!(runtime.block_on(read(&client, RECORDS)), numbers);
-    assert!(get(health_address, "/metrics").contains(&full(1)), "the disk is checked before the first write");
+    assert!(http::get(health_address, "/metrics").contains(&full(1)), "the disk is checked before the first write");
 }
 
 #[test]

@@ -2,8 +2,7 @@
 //! alerts in `deploy/metrics` ask for metrics that exist.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -12,7 +11,7 @@ use raftsman_client::{
     Client, ClientOptions, Consumer, ConsumerOptions, NewTopic, Producer, ProducerOptions, ProducerRecord, StartAt,
 };
 use raftsman_testkit::{
-    ClusterOptions, Need, PATIENCE, ProcessCluster, installed_clients, require, wait_until, wait_until_some,
+    ClusterOptions, Need, PATIENCE, ProcessCluster, http, installed_clients, require, wait_until, wait_until_some,
 };
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
@@ -78,17 +77,17 @@ fn pages_of_a_used_cluster() -> Vec<String> {
     Runtime::new().expect("a runtime").block_on(use_cluster(&cluster.bootstrap_servers()));
 
     wait_until("the tiered topic's metrics", PATIENCE, || {
-        addresses.iter().any(|address| get(*address, "/metrics").contains("\nraftsman_remote_end_offset{"))
+        addresses.iter().any(|address| http::get(*address, "/metrics").contains("\nraftsman_remote_end_offset{"))
     });
     let pages = wait_until_some("the lag in every partition", PATIENCE, || {
-        let pages: Vec<String> = addresses.iter().map(|address| get(*address, "/metrics")).collect();
+        let pages: Vec<String> = addresses.iter().map(|address| http::get(*address, "/metrics")).collect();
         let ages = |page: &String| page.matches("\nkafka_consumergroup_lag_seconds{consumergroup=\"readers\"").count();
         // On a busy machine a replica may fall behind for a moment, or another controller be
         // elected.
         let is_calm = sum(&pages, ACTIVE_CONTROLLERS) == 1.0 && sum(&pages, UNDER_REPLICATED) == 0.0;
         (is_calm && pages.iter().map(ages).sum::<usize>() == PARTITIONS as usize).then_some(pages)
     });
-    wait_until("the node to be ready", PATIENCE, || ask(addresses[0], "/ready").ends_with("\r\n\r\nready\n"));
+    wait_until("the node to be ready", PATIENCE, || http::Request::get("/ready").send(addresses[0]).body == "ready\n");
     pages
 }
 
@@ -151,22 +150,6 @@ fn sum(pages: &[String], name: &str) -> f64 {
     lines.filter_map(|rest| rest.rsplit(' ').next()?.parse::<f64>().ok()).sum::<f64>()
 }
 
-/// Sends an HTTP request that must succeed, and returns the response.
-pub fn get(address: SocketAddr, path: &str) -> String {
-    let answer = ask(address, path);
-    assert!(answer.starts_with("HTTP/1.0 200"), "{answer}");
-    answer
-}
-
-/// The answer to an HTTP request, with its head.
-pub fn ask(address: SocketAddr, path: &str) -> String {
-    let mut stream = wait_until_some("the health listener to be open", PATIENCE, || TcpStream::connect(address).ok());
-    stream.write_all(format!("GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n").as_bytes()).expect("asked");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("answered");
-    answer
-}
-
 fn file(name: &str) -> PathBuf {
     raftsman_testkit::repository().join("deploy/metrics").join(name)
 }
@@ -227,9 +210,7 @@ fn check_expression(expression: &str, series: &Series) {
 fn check_with(program: &str, arguments: &[&str], input: &str) {
     let started = Command::new(program).args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
     let mut checking = started.expect("it is installed");
-    // The HTTP header is not part of the metrics.
-    let body = input.split_once("\r\n\r\n").map_or(input, |(_, body)| body);
-    checking.stdin.take().expect("a pipe").write_all(body.as_bytes()).expect("it reads");
+    checking.stdin.take().expect("a pipe").write_all(input.as_bytes()).expect("it reads");
     let output = checking.wait_with_output().expect("it ends");
     assert!(output.status.success(), "{program} {arguments:?}: {}", String::from_utf8_lossy(&output.stdout));
 }

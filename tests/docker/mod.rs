@@ -9,10 +9,9 @@ mod start;
 use std::net::TcpListener;
 
 use raftsman_testkit::{
-    Load, LoadOptions, Need, PATIENCE, Tools, crash_in, report_crash, require, skip, try_wait_until,
+    Load, LoadOptions, Need, PATIENCE, Tools, crash_in, http, report_crash, require, skip, try_wait_until,
 };
 
-use crate::cluster::metrics::ask;
 use crate::compat::clients::python;
 use crate::compat::lost_node::{ProducerThroughAKill, RECORDS, read_all};
 use crate::quickstarts::document::Document;
@@ -75,7 +74,7 @@ fn up(checkout: &Checkout, compose: &str) {
     assert_eq!(printed.lines().filter(is_new_image).count(), to_build, "{printed}");
     wait_until_healthy(checkout, compose);
     let console = checkout.run(&format!("{compose} port node1 7092")).trim().parse().expect("an address");
-    let page = ask(console, "/");
+    let page = http::get(console, "/");
     assert!(page.contains("<title>"), "{page}");
 }
 

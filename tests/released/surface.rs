@@ -5,9 +5,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, Tools};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, Tools, http};
 
-use crate::cluster::metrics::ask;
 use crate::compat::clients::succeed;
 
 /// One line for each thing, such as `flag kafka-topics --create` or `request 0 13`.
@@ -34,9 +33,9 @@ pub fn offered(program: &Path) -> BTreeSet<String> {
         let keys = described.lines().filter_map(|line| line.strip_prefix("  ")?.split_once('='));
         lines.extend(keys.map(|(key, _)| format!("setting {kind} {key}")));
     }
-    let is_served = |route: &&str| ask(health, route).split(' ').nth(1) != Some("404");
+    let is_served = |route: &&str| http::Request::get(route).send(health).status != 404;
     lines.extend(["/health", "/ready", "/metrics"].into_iter().filter(is_served).map(|route| format!("route {route}")));
-    let page = ask(health, "/metrics");
+    let page = http::get(health, "/metrics");
     let metrics = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     lines.extend(metrics.map(|name| format!("metric {name}")));
     lines

@@ -1,23 +1,19 @@
 //! The console and the metrics of a closed cluster whose nodes are no super users.
 
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 
 use raftsman_client::NewTopic;
-use raftsman_testkit::{ClusterOptions, PATIENCE, Password, ProcessCluster, Protection, wait_until, wait_until_some};
+use raftsman_testkit::{ClusterOptions, PATIENCE, Password, ProcessCluster, Protection, http, wait_until};
 use serde_json::json;
 
 const NO_HEADER: &str = "Accept: */*";
 
 /// The status and the whole answer. A request with a body is a POST.
 fn ask(address: SocketAddr, path: &str, header: &str, body: &str) -> (u16, String) {
-    let mut stream = wait_until_some("the listener to be open", PATIENCE, || TcpStream::connect(address).ok());
-    let (method, length) = (if body.is_empty() { "GET" } else { "POST" }, body.len());
-    let head = format!("Host: {address}\r\nX-Raftsman-Console: 1\r\n{header}\r\nContent-Length: {length}");
-    stream.write_all(format!("{method} {path} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes()).expect("asked");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("answered");
-    (answer.split(' ').nth(1).and_then(|status| status.parse().ok()).expect("it is HTTP"), answer)
+    let method = if body.is_empty() { "GET" } else { "POST" };
+    let headers = &format!("X-Raftsman-Console: 1\n{header}");
+    let response = http::Request { method, path, headers, body }.send(address);
+    (response.status, format!("{}\n\n{}", response.head, response.body))
 }
 
 /// The header with the session's cookie.

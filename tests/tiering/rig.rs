@@ -7,7 +7,9 @@ use std::time::Duration;
 use raftsman_bucket::{BucketConfig, ObjectBucket};
 use raftsman_client::{Client, ClientOptions, ConfigChange, ConfigResource, NewTopic, OffsetAt, ResourceKind};
 use raftsman_records::{BatchHeader, split_batches};
-use raftsman_testkit::{ClusterOptions, Minio, PATIENCE, ProcessCluster, ProcessNode, wait_until, wait_until_some};
+use raftsman_testkit::{
+    ClusterOptions, Minio, PATIENCE, ProcessCluster, ProcessNode, http, wait_until, wait_until_some,
+};
 use raftsman_tiering::{Bucket, BucketError};
 use raftsman_types::{ErrorCode, TopicPartition};
 use serde_json::Value;
@@ -16,7 +18,6 @@ use tokio::runtime::Runtime;
 
 use super::azurite::Azurite;
 use super::records::{at, fetch_of};
-use crate::cluster::metrics::get;
 use crate::cluster::proxy::rig::ProxyClient;
 use crate::cluster::registry::rig::ask;
 
@@ -144,7 +145,7 @@ impl Rig {
 
     /// The sum of a node's samples that start like this.
     pub fn metric(&self, node: i32, start: &str) -> i64 {
-        let page = get(self.address(node, "health.listener"), "/metrics");
+        let page = http::get(self.address(node, "health.listener"), "/metrics");
         let samples = page.lines().filter(|line| line.starts_with(start));
         samples.map(|line| line.rsplit(' ').next().and_then(|value| value.parse::<i64>().ok()).expect("a number")).sum()
     }

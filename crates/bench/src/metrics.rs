@@ -4,9 +4,8 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, free_ports};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, free_ports, http};
 
-use crate::connection::http_get;
 use crate::meter::Meter;
 use crate::processes::start_cluster;
 use crate::report::{Result, figure, spread};
@@ -35,12 +34,12 @@ pub fn run() -> Result {
 
 fn measure(cluster: &ProcessCluster, address: SocketAddr, what: &str) -> Result {
     // The first answer may look up the times of records.
-    let mut bytes = http_get(address, "/metrics")?;
+    let mut bytes = http::get(address, "/metrics").len();
     std::thread::sleep(Duration::from_secs(2));
     let (mut waits, meter) = (Vec::new(), Meter::of_nodes(cluster));
     for _ in 0..REQUESTS {
         let begin = Instant::now();
-        bytes = http_get(address, "/metrics")?;
+        bytes = http::get(address, "/metrics").len();
         waits.push(begin.elapsed().as_secs_f64() * 1e3);
     }
     let cpu = meter.read().cpu_seconds * 1e3 / REQUESTS as f64;

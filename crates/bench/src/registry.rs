@@ -11,10 +11,10 @@ use futures::future::try_join_all;
 use raftsman_protocol::messages::produce::ProduceRequest;
 use raftsman_records::{BatchBuilder, Compression, NO_TIMESTAMP};
 use raftsman_testkit::{
-    ClusterOptions, ENDS_WITH_PARENT, Identity, PATIENCE, ProcessCluster, free_ports, try_wait_until,
+    ClusterOptions, ENDS_WITH_PARENT, Identity, PATIENCE, ProcessCluster, free_ports, http, try_wait_until,
 };
 
-use crate::connection::{block_on, connect, http_get, write};
+use crate::connection::{block_on, connect, write};
 use crate::growth::requests::produce;
 use crate::meter::memory_mib;
 use crate::processes::{Running, numbers, output, start_cluster};
@@ -169,7 +169,7 @@ fn start_other(
 }
 
 fn serves(address: SocketAddr, id: u32) -> bool {
-    http_get(address, &format!("/schemas/ids/{id}")).is_ok()
+    http::Request::get(&format!("/schemas/ids/{id}")).try_send(address).is_ok_and(|response| response.status == 200)
 }
 
 /// The answers per second in each run.

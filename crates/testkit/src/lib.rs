@@ -2,7 +2,7 @@
 //!
 //! [`ProcessCluster`] is the one rig for clusters of real processes. Its nodes can be killed, and
 //! their disks, networks and clocks made to fail; [`Tools`] administers it, and a [`Load`] checks
-//! what clients saw. A [`Protection`] closes it, and clients then need an [`Access`].
+//! what clients saw. A [`Protection`] secures it, and clients then need an [`Access`].
 //! `simulation` runs the same code without processes.
 //!
 //! Tests wait for conditions with [`wait_until`], never for a fixed time, and [`require`] what they
@@ -13,6 +13,7 @@ mod binary;
 mod certificates;
 mod crash;
 pub mod disk_faults;
+pub mod http;
 mod java;
 mod load;
 mod log_reader;

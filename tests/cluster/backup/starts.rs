@@ -1,8 +1,6 @@
 //! Which settings of the bucket a node starts with, and which it takes while it runs.
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
-
-use crate::cluster::metrics::ask;
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_until, wait_until_some};
 
 const ENABLE: &str = "remote.log.storage.system.enable";
 
@@ -26,7 +24,7 @@ fn missing_settings_end_the_start_and_a_dead_bucket_does_not() {
     cluster.node(1).set("health.listener", &health.to_string());
     cluster.start_nodes();
     let age = || -> f64 {
-        let page = ask(health, "/metrics");
+        let page = http::get(health, "/metrics");
         page.lines().find_map(|line| line.strip_prefix("raftsman_backup_age_seconds ")?.parse().ok()).unwrap()
     };
     wait_until("the missing backup to show", PATIENCE, || age() > 1.0);

@@ -2,10 +2,9 @@
 
 use std::net::SocketAddr;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_until};
 
 use super::{TOPIC, create_topic, produce_much, run, run_commands_of, set_rate, stop, wait_for_output};
-use crate::cluster::metrics::ask;
 
 fn start_with_probes() -> (ProcessCluster, Vec<SocketAddr>) {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::default());
@@ -19,7 +18,10 @@ fn start_with_probes() -> (ProcessCluster, Vec<SocketAddr>) {
 
 #[track_caller]
 fn wait_for_answer(probe: SocketAddr, path: &str, text: &str) {
-    wait_until(&format!("{path} to say {text}"), PATIENCE, || ask(probe, path).contains(text));
+    wait_until(&format!("{path} to say {text}"), PATIENCE, || {
+        let response = http::Request::get(path).send(probe);
+        response.head.contains(text) || response.body.contains(text)
+    });
 }
 
 #[test]

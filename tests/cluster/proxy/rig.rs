@@ -1,9 +1,8 @@
 //! A client of the HTTP proxy.
 
-use std::io::Write;
 use std::net::{SocketAddr, TcpStream};
 
-use raftsman_testkit::{PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{PATIENCE, ProcessCluster, http, wait_until};
 use serde_json::{Value, json};
 
 use crate::cluster::registry::rig::{LISTENER, ask};
@@ -57,10 +56,9 @@ impl ProxyClient {
 
     /// Sends only the head of a request.
     pub fn begin(&self, method: &str, path: &str) -> TcpStream {
-        let mut stream = TcpStream::connect(self.address).expect("the proxy listens");
-        stream.set_read_timeout(Some(PATIENCE)).expect("the socket is open");
-        write!(stream, "{method} {path} HTTP/1.1\r\nHost: n\r\n{}\r\n\r\n", self.headers()).expect("the proxy reads");
-        stream
+        http::Request { method, path, headers: &self.headers(), body: "" }
+            .send_head(self.address)
+            .expect("the proxy listens")
     }
 
     #[track_caller]
@@ -88,7 +86,7 @@ impl ProxyClient {
 
     /// The samples of the proxy's metrics, without the prefix of their names.
     pub fn metrics(&self) -> Vec<String> {
-        let text = crate::cluster::metrics::get(self.health, "/metrics");
+        let text = http::get(self.health, "/metrics");
         text.lines().filter_map(|line| line.strip_prefix("raftsman_http_proxy_")).map(str::to_owned).collect()
     }
 

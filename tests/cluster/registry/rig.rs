@@ -1,9 +1,9 @@
 //! A cluster in which every node serves the schema registry.
 
-use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io;
+use std::net::SocketAddr;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until_some};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_until_some};
 use serde_json::{Value, json};
 
 pub const LISTENER: &str = "schema.registry.listener";
@@ -59,14 +59,8 @@ impl RegistryCluster {
 
 /// The status, and the body as JSON or else as a string.
 pub fn ask(address: SocketAddr, headers: &str, method: &str, path: &str, body: &str) -> io::Result<(u16, Value)> {
-    let mut stream = TcpStream::connect(address)?;
-    let head = format!("Host: {address}\r\n{headers}\r\nContent-Length: {}", body.len());
-    stream.write_all(format!("{method} {path} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes())?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer)?;
-    let (head, body) = answer.split_once("\r\n\r\n").ok_or(io::ErrorKind::UnexpectedEof)?;
-    let status = head.split(' ').nth(1).and_then(|status| status.parse().ok()).expect("it is HTTP");
-    Ok((status, serde_json::from_str(body).unwrap_or_else(|_| body.into())))
+    let http::Response { status, body, .. } = http::Request { method, path, headers, body }.try_send(address)?;
+    Ok((status, serde_json::from_str(&body).unwrap_or_else(|_| body.into())))
 }
 
 /// The body that registers an Avro record of this name.

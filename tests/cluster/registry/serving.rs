@@ -3,11 +3,10 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use raftsman_client::{ClientError, Producer, ProducerOptions, ProducerRecord};
-use raftsman_testkit::{PATIENCE, Password, Protection, wait_until};
+use raftsman_testkit::{PATIENCE, Password, Protection, http, wait_until};
 use serde_json::json;
 
 use super::rig::{JSON, LISTENER, RegistryCluster, ask, record_named};
-use crate::cluster::metrics;
 
 fn write_to_schemas(registry: &RegistryCluster, key: &'static str, value: &'static str) -> Result<(), ClientError> {
     registry.cluster.tools().ask(async |client| {
@@ -85,7 +84,7 @@ fn a_broker_without_the_listener_protects_the_topic_and_a_copy_guesses_no_contex
 
     assert_eq!(registry.register(":.test:orders", "AVRO", "\"long\""), 1);
     assert_eq!(registry.ask(1, "GET", "/schemas/ids/1?subject=orders", "").1["schema"], "\"long\"");
-    let shows = |sample: &str| metrics::get(health, "/metrics").contains(&format!("_schema_registry_{sample}\n"));
+    let shows = |sample: &str| http::get(health, "/metrics").contains(&format!("_schema_registry_{sample}\n"));
     for sample in ["available 1", "subjects 2", "versions 2", "offset 3", "requests_total{status=\"200\"} 3"] {
         wait_until(sample, PATIENCE, || shows(sample));
     }
