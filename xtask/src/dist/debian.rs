@@ -3,7 +3,7 @@
 use std::io;
 
 use super::compress::gzip;
-use super::{Product, Tree};
+use super::{NOTICES, Product, Tree};
 
 const SERVICE: &str = "\
 [Unit]
@@ -66,6 +66,7 @@ pub(super) fn files(product: &Product) -> io::Result<Tree> {
     tree.file("usr/share/zsh/vendor-completions/_raftsman", product.completion("zsh")?, 0o644);
     tree.file("usr/share/fish/vendor_completions.d/raftsman.fish", product.completion("fish")?, 0o644);
     tree.file("usr/share/doc/raftsman/copyright", product.license.as_slice(), 0o644);
+    tree.file(&format!("usr/share/doc/raftsman/{NOTICES}"), product.notices.as_slice(), 0o644);
     Ok(tree)
 }
 

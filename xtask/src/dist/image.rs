@@ -1,5 +1,5 @@
 //! The container image, as an archive for `docker load` and for everything that reads OCI images.
-//! Its files are those of `deploy/image/assemble.sh`, as in `deploy/Dockerfile`.
+//! Its files are those of `deploy/image/assemble.sh` and the licenses, as in `deploy/Dockerfile`.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::compress::{gzip, sha256};
-use super::{Product, Tree};
+use super::{NOTICES, Product, Tree};
 use crate::cargo::execute;
 
 fn layer(product: &Product, scratch: &Path) -> io::Result<Vec<u8>> {
@@ -19,6 +19,8 @@ fn layer(product: &Product, scratch: &Path) -> io::Result<Vec<u8>> {
     execute(&mut assemble).map_err(io::Error::other)?;
     let mut tree = Tree::default();
     tree.copy(&files, "")?;
+    tree.file("usr/share/doc/raftsman/LICENSE", product.license.as_slice(), 0o644);
+    tree.file(&format!("usr/share/doc/raftsman/{NOTICES}"), product.notices.as_slice(), 0o644);
     tree.tar("")
 }
 

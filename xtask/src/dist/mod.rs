@@ -19,6 +19,7 @@ use self::tree::Tree;
 use crate::root::{root, target};
 
 const PACKAGES: [&str; 4] = ["archive", "deb", "wheel", "image"];
+const NOTICES: &str = "THIRD-PARTY-NOTICES";
 
 #[derive(clap::Args)]
 #[command(args_override_self = true)]
@@ -41,6 +42,7 @@ struct Product {
     tools: Vec<String>,
     manual: Vec<u8>,
     license: Vec<u8>,
+    notices: Vec<u8>,
     level: Compression,
     /// The path of `binary`, which is run to get its shell completions.
     program: PathBuf,
@@ -104,6 +106,7 @@ impl Product {
             tools,
             manual: printed(program, &["manual"])?,
             license: fs::read(root().join("LICENSE"))?,
+            notices: notices()?,
             level,
             program: program.to_owned(),
         })
@@ -135,9 +138,15 @@ impl Product {
             tree.file(&format!("share/{name}"), self.completion(shell)?, 0o644);
         }
         tree.file("LICENSE", self.license.as_slice(), 0o644);
+        tree.file(NOTICES, self.notices.as_slice(), 0o644);
         let folder = format!("raftsman-{}/", self.version);
         compress::gzip(&tree.tar(&folder)?, self.level)
     }
+}
+
+/// The licenses of the third-party code in the program.
+fn notices() -> io::Result<Vec<u8>> {
+    printed(&root().join("deploy/image/notices.sh"), &[])
 }
 
 fn printed(program: &Path, arguments: &[&str]) -> io::Result<Vec<u8>> {
@@ -145,5 +154,17 @@ fn printed(program: &Path, arguments: &[&str]) -> io::Result<Vec<u8>> {
     match output.status.success() {
         true => Ok(output.stdout),
         false => Err(io::Error::other(String::from_utf8_lossy(&output.stderr).into_owned())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn notices_cover_linked_crates_and_bundled_code_only() {
+        let notices = String::from_utf8(super::notices().unwrap()).unwrap();
+        for part in ["=== imbl ", "Mozilla Public License", "/zstd/LICENSE", "/liblz4/lib/LICENSE", "/NOTICE"] {
+            assert!(notices.contains(part), "{part}");
+        }
+        assert!(!notices.contains("=== proptest ") && !notices.contains("=== raftsman"));
     }
 }

@@ -7,8 +7,8 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, DateTime, ZipWriter};
 
-use super::Product;
 use super::compress::sha256;
+use super::{NOTICES, Product};
 
 pub(super) fn name(version: &str) -> String {
     // The program is linked statically, so it runs on systems with glibc and with musl.
@@ -27,11 +27,12 @@ pub(super) fn package(product: &Product) -> io::Result<Vec<u8>> {
     let platforms = tags.trim_end_matches(".whl").rsplit('-').next().unwrap_or_default().split('.');
     let tags: String = platforms.map(|platform| format!("Tag: py3-none-{platform}\n")).collect();
     let wheel = format!("Wheel-Version: 1.0\nGenerator: cargo xtask dist\nRoot-Is-Purelib: false\n{tags}");
-    let files: [(String, &[u8], u32); 4] = [
+    let files: [(String, &[u8], u32); 5] = [
         (format!("raftsman-{version}.data/scripts/raftsman"), &product.binary, 0o755),
         (format!("{dist_info}/METADATA"), metadata.as_bytes(), 0o644),
         (format!("{dist_info}/WHEEL"), wheel.as_bytes(), 0o644),
         (format!("{dist_info}/LICENSE"), &product.license, 0o644),
+        (format!("{dist_info}/{NOTICES}"), &product.notices, 0o644),
     ];
     let mut record = String::new();
     for (name, bytes, _) in &files {
