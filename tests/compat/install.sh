@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | kcat | go | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
-#                   | helm | kubernetes | minio | azurite | prometheus
+#                   | helm | kubernetes | minio | azurite | prometheus | checkers
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -88,6 +88,9 @@ case $1 in
   linters)
     command -v shellcheck >/dev/null || apt_install shellcheck
     npm_install linters eslint@9.39.1 @eslint/js@9.39.1 globals@17.15.1 typescript@5.9.3 @types/node@20.9.5
+    ;;
+  checkers)
+    conda_install checkers cargo-deny=0.19.0 mdbook=0.5.2 actionlint=1.7.12
     ;;
   faketime)
     command -v faketime >/dev/null || apt_install faketime
