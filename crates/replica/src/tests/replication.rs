@@ -471,3 +471,12 @@ fn metadata_from_before_the_registration_deletes_no_replica() {
     });
     assert_eq!(cluster.state(2).log_end_offset, 1);
 }
+
+#[test]
+fn a_restarted_follower_gets_the_high_watermark_without_new_records() {
+    let mut cluster = Cluster::start(3, 2);
+    cluster.produce(1, Acks::All, &["a"]).unwrap();
+    cluster.kill(3);
+    cluster.boot(3);
+    await_condition("broker 3 knows the high watermark", || cluster.state(3).high_watermark == 1);
+}

@@ -184,3 +184,13 @@ fn a_torn_epoch_file_is_rebuilt() {
     assert_eq!(rig.log.end_offset_for(LeaderEpoch(0)), Some((LeaderEpoch(0), 12)));
     assert_eq!(rig.all().len(), 2);
 }
+
+/// Otherwise the previous epoch would include the gap, and a former leader would keep its
+/// uncommitted records there.
+#[test]
+fn an_epoch_starts_before_a_compaction_gap() {
+    let mut rig = Rig::new(LogConfig::default());
+    rig.log.append_as_follower(stored_batch(2, 0, 0), NOW).expect("copied");
+    rig.log.append_as_follower(stored_batch(1, 7, 1), NOW).expect("copied");
+    assert_eq!((ask(&rig, 0), ask(&rig, 1)), (Some((0, 2)), Some((1, 8))));
+}

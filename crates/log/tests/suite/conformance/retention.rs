@@ -202,3 +202,19 @@ fn a_retention_of_zero_bytes_includes_the_active_segment() {
         assert_eq!((rig.log.log_start_offset(), rig.log.size_in_bytes()), (40, 0));
     }
 }
+
+#[test]
+fn deleted_records_stay_deleted_after_a_truncation_and_a_crash() {
+    let mut rig = Rig::new(LogConfig::default());
+    rig.append_batches(20, 2);
+    rig.log.flush(NOW).expect("flushed");
+    rig.log.advance_log_start_offset(5, NOW).expect("deleted");
+    let recovery_point = rig.log.recovery_point();
+    rig.log.recovery_point_checkpointed(recovery_point).expect("noted");
+    rig.log.truncate_to(20).expect("truncated");
+    rig.log.flush(NOW).expect("flushed");
+    rig.fs.crash();
+    rig.open_again(false, recovery_point);
+    rig.log.restore_log_start_offset(5, NOW).expect("restored");
+    assert_eq!((rig.log.log_start_offset(), rig.log.log_end_offset()), (5, 20));
+}
