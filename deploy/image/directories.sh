@@ -71,7 +71,7 @@ warn_of_unused_data() {
     done
 }
 
-# Sets KAFKA_LOG_DIRS unless the user has, and $directories to all directories of the node. Ends the start if the node would begin
+# Sets KAFKA_LOG_DIRS unless the user has, and $directories to all directories of the node. Fails if the node would begin
 # empty beside Kafka's data.
 choose_directories() {
     local place
@@ -111,7 +111,7 @@ choose_log_dirs() {
         *) if has_data $OWN; then found=${found:+$found and }$OWN; fi ;;
     esac
     case $found:$named in
-        *' and '*:*) fail "$found each have a node's data: set KAFKA_CFG_LOG_DIRS to the one that counts" ;;
+        *' and '*:*) fail "$found each have a node's data: set KAFKA_CFG_LOG_DIRS to the one to use" ;;
         :*\$\{*) fail "log.dirs in $file has a placeholder: set KAFKA_LOG_DIRS to the directories" ;;
     esac
     # A file from outside of containers may name a directory that is on no volume.

@@ -84,7 +84,7 @@ translate_variables() {
     local name value
     if [ -n "${KAFKA_EXTRA_FLAGS-}" ]; then
         warn "KAFKA_EXTRA_FLAGS is not read: give its settings as KAFKA_CFG_ variables"
-        # They may have closed Kafka's node.
+        # They may have secured Kafka's node.
         if comes_from_kafka; then exit 1; fi
     fi
     for name in NODE_ID CONTROLLER_QUORUM_VOTERS CONTROLLER_QUORUM_BOOTSTRAP_SERVERS; do
@@ -126,7 +126,7 @@ secret() {
     [ -n "$name" ] || return 0
     content=/etc/kafka/secrets/$name
     if [ ! -e "$content" ]; then
-        # The node ends the start if a listener needs the file. A store keeps its path, or the system's authorities would be trusted.
+        # The node fails to start if a listener needs the file. A store keeps its path, or the system's CAs would be trusted.
         warn "there is no $content, which KAFKA_SSL_$1 asks for"
         case $1 in *_FILENAME) default "SSL_$2" "$content" ;; esac
         return
@@ -160,7 +160,7 @@ bitnami_listeners() {
         case $entry in *SSL) has_tls=yes ;; esac
         case $entry in *:SASL_*) has_logins=yes && bitnami_logins "$listener" "$prefix" ;; esac
     done
-    # The node ends the start if these ask for certificates on a listener without TLS.
+    # The node fails to start if these ask for certificates on a listener without TLS.
     default SSL_CLIENT_AUTH "${KAFKA_TLS_CLIENT_AUTH-}"
     for name in $(names '^KAFKA_TLS_.+_CLIENT_AUTH$'); do
         prefix=$(echo "$name" | sed 's/^KAFKA_TLS_//; s/_CLIENT_AUTH$//; s/_/__/g')
@@ -178,7 +178,7 @@ bitnami_stores() {
     if [ "${KAFKA_TLS_TYPE-}" = PEM ]; then ending=pem; fi
     store=$(bitnami_file certs/kafka.keystore.$ending) || [ -n "${KAFKA_TLS_TYPE-}${KAFKA_TLS_TRUSTSTORE_FILE-}" ] || return 0
     store=${store:-$BITNAMI_CONFIG/certs/kafka.keystore.$ending}
-    # A missing truststore has to end the start. Without one, the system's authorities would be trusted.
+    # A missing truststore has to end the start. Without one, the system's CAs would be trusted.
     trusted=${KAFKA_TLS_TRUSTSTORE_FILE:-$(bitnami_file certs/kafka.truststore.$ending || echo "${store%/*}/kafka.truststore.$ending")}
     default SSL_CLIENT_AUTH required
     default SSL_KEY_PASSWORD "${KAFKA_CERTIFICATE_PASSWORD-}"

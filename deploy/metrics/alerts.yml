@@ -7,13 +7,13 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is unreachable"
       - alert: RaftsmanNotReady
         expr: raftsman_node_ready == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs but does not serve: its log says what it waits for"
+          summary: "{{ $labels.instance }} is running but not ready: see its log for the cause"
       - alert: RaftsmanNoController
         expr: sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
         for: 1m
@@ -37,7 +37,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions have a replica that is not in sync"
+          summary: "{{ $value }} partitions are under-replicated"
       - alert: RaftsmanDirectoryFailed
         expr: raftsman_log_directory_offline == 1
         labels: {severity: critical}
@@ -47,7 +47,7 @@ groups:
         expr: raftsman_log_directory_full == 1
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.directory }} of {{ $labels.instance }} is full: producers are refused"
+          summary: "The disk of {{ $labels.directory }} of {{ $labels.instance }} is full: produce requests are rejected"
       - alert: RaftsmanDiskFillsUp
         expr: raftsman_log_directory_free_bytes < 2e9 or predict_linear(raftsman_log_directory_free_bytes[6h], 86400) < 0
         for: 30m
@@ -65,12 +65,12 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          summary: "Consumer lag: group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
       - alert: RaftsmanTransactionHangs  # transaction.max.timeout.ms is 900 seconds
         expr: raftsman_transactions_oldest_seconds > 1000
         labels: {severity: warning}
         annotations:
-          summary: "A transaction on {{ $labels.instance }} does not end: read_committed consumers wait for it"
+          summary: "A transaction on {{ $labels.instance }} is stuck and blocks read_committed consumers"
       - alert: RaftsmanBackupOld
         expr: raftsman_backup_age_seconds > 2 * raftsman_backup_interval_seconds
         for: 5m
@@ -82,12 +82,12 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} keeps failing to write to the bucket or to read from it: its log has the reason"
+          summary: "{{ $labels.instance }} keeps failing to read from or write to object storage: its log has the reason"
       - alert: RaftsmanCopyingLags  # A busy topic always has some lag, so this looks for one that stands still or grows.
         expr: min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes[15m]) > 0 >= max_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes[15m] offset 15m)
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }}B of {{ $labels.topic }} on {{ $labels.instance }} wait for the bucket, and cannot leave the disks"
+          summary: "{{ $value | humanize }}B of {{ $labels.topic }} on {{ $labels.instance }} await upload to object storage and cannot be removed from local disk"
       - alert: RaftsmanTransactionHoldsUpCopying  # transaction.max.timeout.ms is 900 seconds
         expr: raftsman_remote_copy_waits_for_transaction == 1 and changes(raftsman_remote_end_offset[20m]) == 0
         for: 20m
@@ -99,4 +99,4 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has nearly as many files and connections open as it may"
+          summary: "{{ $labels.instance }} is close to its file descriptor limit"

@@ -23,7 +23,7 @@ storage:
 
 # Kafka's settings, such as `log.retention.hours: 24`. A change restarts the pods one by one.
 config: {}
-# Further variables of the nodes, in Kubernetes' form. `config` can use them as ${env:NAME}.
+# Additional environment variables, in Kubernetes syntax. `config` can use them as ${env:NAME}.
 env: []
 
 tls:
@@ -31,14 +31,14 @@ tls:
   existingSecret: ""
 
 users:
-  # A Secret whose keys are users and whose values are their passwords. It turns on logins and ACLs, and needs `tls`.
+  # A Secret whose keys are users and whose values are their passwords. It enables SCRAM authentication and ACLs, and needs `tls`.
   existingSecret: ""
-  # The users who need no ACLs.
+  # Super users, who bypass ACLs.
   admins: [admin]
   # Whether an installation or upgrade deletes the SCRAM users that the Secret does not have, also those made in the console.
   deleteOthers: false
 
-# For tiered storage and backups. `config` has their other settings, such as remote.storage.region and backup.interval.ms.
+# Object storage for tiered storage and backups. `config` has their other settings, such as remote.storage.region and backup.interval.ms.
 bucket:
   # Such as s3://BUCKET/PREFIX.
   url: ""
@@ -68,9 +68,9 @@ restProxy:
 # The console, at port 7092.
 console:
   enabled: true
-  # Whether the Service has it. Otherwise only `kubectl port-forward` reaches it.
+  # Whether the Service exposes the console. Otherwise only `kubectl port-forward` reaches it.
   expose: false
-  # Further names under which browsers open it, such as that of an Ingress.
+  # Additional host names that the console accepts, such as that of an Ingress.
   hostNames: []
 
 # /metrics, at port 8080 of each pod.
@@ -89,7 +89,7 @@ rackLabel: ""
 
 resources:
   requests: {cpu: 250m, memory: 1Gi}
-# Of the hooks, the test and `storage.changeOwner`.
+# Resources of the hooks, the test and `storage.changeOwner`.
 jobResources:
   requests: {cpu: 50m, memory: 64Mi}
 
@@ -103,7 +103,7 @@ podSecurityContext:
 
 podAnnotations: {}
 podLabels: {}
-# Of the pods of the hooks and the test, for example to keep a service mesh's sidecar out.
+# Annotations of the pods of the hooks and the test, for example to keep a service mesh's sidecar out.
 jobAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -1,7 +1,7 @@
 {{- /* Rules between values, which values.schema.json could not explain. */}}
 {{- $name := include "raftsman.name" . }}
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,47}$" $name) }}
-  {{- fail (printf "the name %s must begin with a letter and have at most 48 small letters, digits and dashes: set fullnameOverride" $name) }}
+  {{- fail (printf "the name %s must begin with a letter and have at most 48 lowercase letters, digits and dashes: set fullnameOverride" $name) }}
 {{- end }}
 {{- /* The hook before an upgrade knows only the new name, and would take this for a first installation. */}}
 {{- if .Release.IsUpgrade }}
@@ -17,7 +17,7 @@
   {{- fail (printf "replicas=%v is less than controllers=%v. For a new cluster with one or two pods, set controllers=1" .replicas .controllers) }}
 {{- end }}
 {{- if and .users.existingSecret (not .tls.existingSecret) }}
-  {{- fail "users.existingSecret needs tls.existingSecret, because nodes know each other by their certificate" }}
+  {{- fail "users.existingSecret needs tls.existingSecret, because nodes authenticate each other with mTLS" }}
 {{- end }}
 {{- if and (.bucket).existingSecret (not (.bucket).url) }}
   {{- fail "bucket.existingSecret needs bucket.url" }}
