@@ -24,7 +24,7 @@ const FILES: &[(&str, &str, &[&str])] = &[
         &["{file}/data", "may write there"],
     ),
     ("a comment behind a value", "num.partitions=3 # for each topic", &["num.partitions", "lines of their own"]),
-    ("a unit behind a number", "log.retention.hours=7d", &["log.retention.hours=7d", "whole number"]),
+    ("a unit behind a number", "log.retention.hours=7d", &["log.retention.hours=7d", "an integer"]),
 ];
 
 /// Command lines with a mistake, and what the message says. A `+` stands for a blank within a word.

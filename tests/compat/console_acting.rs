@@ -10,7 +10,7 @@ use crate::compat::console::HOSTILE;
 use crate::compat::console_reading::assert_is_text;
 
 const CONFIRMATION: &str = "Type the topic’s name to confirm";
-const DELETE: &str = "Delete for good";
+const DELETE: &str = "Delete permanently";
 
 /// A name with markup, and with what has a meaning in addresses and in the console's client id.
 fn hostile_name() -> String {
@@ -56,7 +56,7 @@ fn creates_and_changes_a_topic(browser: &mut Browser, tools: &Tools) {
     submit(browser, &[("Name", " orders ")], "Create");
     done(browser, "2 partitions");
     browser.click("Add partitions");
-    submit(browser, &[("Partitions in all", "3")], "Add");
+    submit(browser, &[("Total partitions", "3")], "Add");
     done(browser, "3 partitions");
     let described = || run(tools, "kafka-topics", "--describe --topic orders");
     assert!(["retention.ms=129600000", "retention.bytes=1073741824"].iter().all(|it| described().contains(it)));
@@ -65,7 +65,7 @@ fn creates_and_changes_a_topic(browser: &mut Browser, tools: &Tools) {
     browser.click("Change retention.bytes");
     browser.fill("Value", "1 MB");
     assert_eq!(browser.evaluate("document.querySelector('dialog form').checkValidity()"), json!(false));
-    for text in ["Use the cluster’s default", "I know that this may delete records for good", "Save"] {
+    for text in ["Use the cluster’s default", "I know that this may delete records permanently", "Save"] {
         browser.click(text);
     }
     done(browser, "was saved");

@@ -62,7 +62,7 @@ fn changes_are_made_in_the_name_of_the_user(cluster: &ProcessCluster, console: S
     let stale =
         r#"{"offsets":[{"topic":"orders","partition":0,"offset":0},{"topic":"orders","partition":9,"offset":0}]}"#;
     for (path, body, status, words) in [
-        ("create-topic?name=other", "{}", 403, "needs the right Create"),
+        ("create-topic?name=other", "{}", 403, "needs the permission Create"),
         ("create-topic?name=drafts", r#"{"partitions":1}"#, 200, ""),
         ("create-topic?name=drafts", "{}", 409, "already exists"),
         ("topic-settings?name=drafts", r#"{"retention.ms":"soon"}"#, 400, "retention.ms"),
@@ -72,7 +72,7 @@ fn changes_are_made_in_the_name_of_the_user(cluster: &ProcessCluster, console: S
         ("reset-offsets?name=readers", offsets, 200, ""),
         ("reset-offsets?name=readers", stale, 404, "no partition 9"),
         ("reset-offsets?name=readers&to=shift&value=-5", "", 200, "-4 is before the start"),
-        ("reset-offsets?name=readers&to=latest&topic=payroll", "", 403, "needs the right Describe"),
+        ("reset-offsets?name=readers&to=latest&topic=payroll", "", 403, "needs the permission Describe"),
         ("delete-group?name=readers", "{}", 200, ""),
     ] {
         let (code, answer) = ask(console, &format!("/api/{path}"), alice, body);

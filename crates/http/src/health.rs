@@ -1,7 +1,7 @@
-//! The answers of `health.listener`. `GET /health` answers 200 once the node has started, until it
-//! fails; otherwise 503. `GET /serving` answers 200 while clients may be sent to the node, and
-//! `GET /ready` if its replicas have also caught up since its start, so that a rolling update may
-//! go on. `GET /metrics` returns the metrics.
+//! Liveness and readiness endpoints of `health.listener`. `GET /health` returns 200 once the node
+//! has started, until it fails; otherwise 503. `GET /serving` returns 200 while clients may be sent
+//! to the node, and `GET /ready` if its replicas have also caught up since startup, so that a
+//! rolling update may continue. `GET /metrics` returns the metrics.
 //!
 //! A node with a full disk stays ready: it still serves everything but Produce, and taking it out
 //! of service would not help anybody.
@@ -110,8 +110,8 @@ fn answer(status: &Status, full_directories: &[PathBuf]) -> (StatusCode, String)
     };
     for directory in full_directories {
         text += &format!(
-            "full: the disk of log directory {} has no more free space than log.dirs.reserved.bytes: Produce to the replicas in it \
-             is refused until there is more; free some, for example by a shorter retention.ms\n",
+            "full: the disk of log directory {} has no more free space than log.dirs.reserved.bytes: produce \
+             requests to its replicas are rejected; free disk space, for example by lowering retention.ms\n",
             directory.display()
         );
     }

@@ -131,7 +131,7 @@ impl HttpThread {
             // All tasks of this runtime run in this call, and change the cluster only as a client
             // does.
             if let Err(panicked) = contain("a task of an HTTP listener", || runtime.block_on(until_stopped)) {
-                tracing::error!(target: LOGGER, "this node has no {name} any more: {panicked}");
+                tracing::error!(target: LOGGER, "the {name} of this node has stopped: {panicked}");
             }
             // A name that is being looked up must not hold up the stop.
             runtime.shutdown_background();

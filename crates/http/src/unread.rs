@@ -1,4 +1,4 @@
-//! Limits the memory of answers that clients have not read yet.
+//! Limits the memory of responses that clients have not read yet.
 
 use bytes::Bytes;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -8,7 +8,7 @@ const SMALL_BYTES: usize = 64 << 10;
 /// A permit for each byte.
 static ROOM: Semaphore = Semaphore::const_new(256 << 20);
 
-pub(crate) const NO_ROOM: &str = "too many large answers are being sent: try again";
+pub(crate) const NO_ROOM: &str = "too many large responses are being sent: try again";
 
 struct LargeAnswer {
     body: Bytes,

@@ -1,5 +1,5 @@
-//! The mechanisms of SASL, for both sides of a login. Shape B (stepped), pure: the caller brings
-//! each message, the time and randomness.
+//! SASL authentication mechanisms for clients and servers, as state machines without I/O: the
+//! caller supplies each message, the time and randomness.
 //!
 //! A [`ServerLogin`] checks one client against a listener's [`Verifier`]. A [`ClientLogin`] is its
 //! counterpart. Reading order: `outcome`, `server`, `client`, then `plain`, `scram` and `oauth`.

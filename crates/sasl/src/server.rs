@@ -107,7 +107,8 @@ impl ServerLogin {
 }
 
 fn check_token(message: &[u8], verifier: &Verifier, around: Surroundings<'_>) -> Result<ServerStep, Refusal> {
-    let rules = verifier.tokens.as_ref().ok_or_else(|| Refusal::because("the listener takes no OAuth tokens"))?;
+    let rules =
+        verifier.tokens.as_ref().ok_or_else(|| Refusal::because("the listener does not accept OAuth tokens"))?;
     let (authorization_id, token) =
         oauth::read_message(message).ok_or_else(|| Refusal::because("the OAUTHBEARER message is malformed"))?;
     match rules.check(token, around.keys, around.now) {

@@ -1,4 +1,4 @@
-//! The key from which the passwords of delegation tokens follow.
+//! The secret key from which delegation token HMACs are derived.
 
 use std::fmt;
 use std::sync::Arc;

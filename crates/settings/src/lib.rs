@@ -1,13 +1,13 @@
 //! All settings: their names, types, defaults and allowed values, and the parsers for the text that
-//! they come in. Pure. Values are stored elsewhere: dynamic ones in `metadata`, those of a node's
-//! start in `server`.
+//! they come in. Pure. Values are stored elsewhere: dynamic ones in `metadata`, static ones in the
+//! node's configuration.
 //!
 //! A component names a constant, such as [`node::LOG_RETENTION_MS`] or [`topic::DURABILITY`], and
 //! gets a value of that setting's type. Only names that users send are looked up as text.
 //!
 //! To add a setting, add its row to the table, generate `docs/configuration.md`, and read the
-//! constant where it is needed: with [`Setting::value_in`] from the settings of the node's start,
-//! or with the getters of the metadata image.
+//! constant where it is needed: with [`Setting::value_in`] from the node's static settings, or with
+//! the getters of the metadata image.
 //!
 //! Reading order: `table` (a row for each setting), `row` (the columns, and [`Setting`]), `value`
 //! (the types), [`listener`], then the checks for each kind of resource, such as [`TopicConfig`].

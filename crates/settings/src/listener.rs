@@ -28,9 +28,8 @@ const LOGINS: [&str; 9] = [
     node::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS.name(),
 ];
 
-/// The beginnings of the settings of keystores and truststores. Those of a listener can be altered
-/// while brokers run.
-pub(crate) const STORES: [&str; 3] = ["ssl.keystore.", "ssl.key.", "ssl.truststore."];
+/// Name prefixes of keystore and truststore settings, which are dynamic per listener.
+pub const STORES: [&str; 3] = ["ssl.keystore.", "ssl.key.", "ssl.truststore."];
 
 /// A name under which a node may have a value of type `T`: a setting's own, or a [`Prefixed`] one.
 pub trait NodeKey<T>: Copy {

@@ -1,5 +1,5 @@
-//! Settings that promise a protection which this version does not give. They are refused, in files
-//! and while brokers run, because a cluster that ignored them would be open unnoticed.
+//! Unsupported settings that restrict clients in Kafka. They are rejected, both at startup and as
+//! dynamic settings, because ignoring them would silently leave the cluster less secure.
 
 use crate::listener;
 use crate::table::node;
@@ -18,12 +18,12 @@ impl MissingProtection {
     pub const ALL: &'static [MissingProtection] = &[
         MissingProtection {
             name: node::PRINCIPAL_BUILDER_CLASS.name(),
-            consequence: "Java classes are not run, so clients that it refuses could connect",
+            consequence: "Java classes are not run, so clients that the class rejects could connect",
             harmless: &["org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"],
         },
         MissingProtection {
             name: node::SASL_SERVER_CALLBACK_HANDLER_CLASS.name(),
-            consequence: "Java classes are not run, so logins would be checked in another way than the class does",
+            consequence: "Java classes are not run, so authentication would skip the class's checks",
             harmless: &[
                 "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler",
                 "org.apache.kafka.common.security.scram.internals.ScramServerCallbackHandler",

@@ -1,5 +1,4 @@
-//! The topic settings that make a leader check records against the schema registry. They fall back
-//! to no broker setting, so a topic's own settings say everything.
+//! The topic settings for broker-side schema validation. They have no broker-level defaults.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -61,7 +60,7 @@ impl SchemaValidation {
             }
             Some(_) if dead_letters.set_in(settings) == Some(true) => format!(
                 "a topic with {dead_letters}=true cannot validate schemas, because it would lose the dead letters \
-                 that it refuses: turn one of the two off"
+                 that it rejects: turn one of the two off"
             ),
             _ => return Ok(()),
         };

@@ -1,4 +1,4 @@
-//! Issues certificates, for `raftsman secure` and for tests. All keys are EC on P-256.
+//! A certificate authority (CA) for `raftsman secure` and for tests. All keys are EC on P-256.
 
 use std::ops::Range;
 use std::time::{Duration, SystemTime};
@@ -43,12 +43,11 @@ impl Authority {
 
     pub fn from_pem(certificate: &str, key: &str) -> Result<Authority, TlsError> {
         let der = CertificateDer::from_pem_slice(certificate.as_bytes())
-            .map_err(|_| TlsError::new("the authority's certificate is not PEM"))?;
-        let key =
-            KeyPair::from_pem(key).map_err(|_| TlsError::new("the authority's key is not plain PKCS#8 in PEM"))?;
+            .map_err(|_| TlsError::new("the CA certificate is not PEM"))?;
+        let key = KeyPair::from_pem(key).map_err(|_| TlsError::new("the CA key is not plain PKCS#8 in PEM"))?;
         let parsed = Certificate::parse(&der)?;
         if signing_key(&PrivateKeyDer::Pkcs8(key.serialized_der().into()), &parsed).is_none() {
-            return Err(TlsError::new("the authority's key does not belong to its certificate"));
+            return Err(TlsError::new("the CA key does not belong to its certificate"));
         }
         let issuer = Issuer::from_ca_cert_der(&der, key).map_err(failed)?;
         Ok(Authority { certificate_pem: certificate.to_owned(), issuer, expires_at: parsed.expires_at() })
@@ -96,5 +95,5 @@ fn params(common_name: &str, hosts: &[&str], valid: Range<SystemTime>) -> Result
 }
 
 fn failed(error: rcgen::Error) -> TlsError {
-    TlsError::new(format!("cannot make a certificate: {error}"))
+    TlsError::new(format!("cannot create a certificate: {error}"))
 }

@@ -1,4 +1,4 @@
-//! What a single certificate says. Unlike rustls, this reads version 1, too.
+//! Parses X.509 certificates, including version 1, which rustls does not read.
 
 use std::net::IpAddr;
 use std::ops::Deref;
@@ -29,7 +29,7 @@ impl<'a> Certificate<'a> {
     pub fn parse(der: &'a [u8]) -> Result<Certificate<'a>, TlsError> {
         match x509_parser::parse_x509_certificate(der) {
             Ok(([], certificate)) => Ok(Certificate(certificate)),
-            _ => Err(TlsError::new("a certificate is damaged; export it again")),
+            _ => Err(TlsError::new("a certificate is corrupt; export it again")),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Puts the errors of a handshake into words that name cause and remedy.
+//! Translates TLS handshake errors into messages with a cause and a remedy.
 
 use std::io;
 
@@ -34,8 +34,8 @@ pub fn explain(error: &Error, side: Side) -> String {
             }
         }
         Error::NoCertificatesPresented if side == Side::Server => {
-            "the client showed no certificate, and ssl.client.auth is required; give it one from an authority in \
-             this listener's truststore"
+            "the client presented no certificate, but ssl.client.auth is required (mTLS); give the client a \
+             certificate from a CA in this listener's truststore"
         }
         Error::PeerIncompatible(
             PeerIncompatible::ServerDoesNotSupportTls12Or13
@@ -65,7 +65,7 @@ fn of_alert(alert: AlertDescription, side: Side) -> String {
             "the peer says that our certificate has expired or is not valid yet; renew it, or check the clocks"
         }
         (AlertDescription::HandshakeFailure | AlertDescription::InsufficientSecurity, _) => {
-            "the peer gave up the handshake; compare ssl.cipher.suites and ssl.enabled.protocols, and whether it \
+            "the peer aborted the handshake; compare ssl.cipher.suites and ssl.enabled.protocols, and whether it \
              requires a certificate"
         }
         (
@@ -77,15 +77,15 @@ fn of_alert(alert: AlertDescription, side: Side) -> String {
             _,
         ) => match side {
             Side::Server => {
-                "the client refused our certificate; its truststore needs our authority, and the certificate needs \
-                 the host that the client dialled"
+                "the client rejected our certificate; its truststore must contain our CA, and the certificate must \
+                 include the host that the client connects to"
             }
             Side::Client => {
-                "the server refused our certificate, or needs one; set ssl.keystore.location to one from an authority \
-                 in its truststore"
+                "the server rejected our certificate, or requires one; set ssl.keystore.location to a certificate \
+                 from a CA in the server's truststore"
             }
         },
-        _ => "the peer ended TLS; its log has the reason",
+        _ => "the peer closed the TLS session; its log has the reason",
     };
     format!("{text} (alert {alert:?})")
 }
@@ -99,8 +99,8 @@ fn of_certificate(error: &CertificateError, side: Side) -> String {
             format!("the peer's certificate is not valid before {}; check the clocks", print_time(*not_before))
         }
         CertificateError::NotValidForNameContext { expected, presented } => format!(
-            "the server's certificate is for [{}] and lacks the host {}; dial one of its names, add the host to its \
-             subject alternative names, or leave ssl.endpoint.identification.algorithm empty",
+            "the server's certificate is for [{}] and lacks the host {}; connect to one of its names, add the host \
+             to its subject alternative names, or leave ssl.endpoint.identification.algorithm empty",
             presented.join(", "),
             expected.to_str()
         ),

@@ -59,8 +59,8 @@ impl Identities {
         for host in hosts.iter().filter(|host| !self.leaves().any(|leaf| leaf.has_host(host))) {
             let named: Vec<String> = self.leaves().flat_map(|leaf| leaf.hosts()).collect();
             warnings.push(format!(
-                "the certificate is for [{}] and lacks the advertised host {host}, so clients that check host names \
-                 refuse it; add the host to its subject alternative names, or change advertised.listeners",
+                "the certificate is for [{}] and lacks the advertised host {host}, so clients that verify host names \
+                 reject it; add the host to its subject alternative names, or change advertised.listeners",
                 named.join(", ")
             ));
         }
@@ -68,7 +68,7 @@ impl Identities {
             warnings.extend(own.unsupported_signature().map(|algorithm| {
                 let subject = own.subject_name();
                 format!(
-                    "the certificate {subject} is signed with {algorithm}, which nodes and our tools refuse; have it \
+                    "the certificate {subject} is signed with {algorithm}, which nodes and our tools reject; have it \
                      signed with RSA or ECDSA and SHA-256"
                 )
             }));

@@ -1,4 +1,5 @@
-//! Keys, certificates and their checks, under Kafka's `ssl.*` settings. The crate has no sockets.
+//! TLS and mTLS: keys, certificates and verification, configured by Kafka's `ssl.*` settings. The
+//! crate has no sockets.
 //!
 //! [`TlsSettings`] are read from a listener's settings or a client's properties. [`ServerTls`] and
 //! [`ClientTls`] turn them into configurations for rustls, and replace those when the settings or

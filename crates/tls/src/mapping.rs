@@ -117,7 +117,7 @@ fn until_slash(text: &str) -> Option<(&str, &str)> {
 
 fn pieces(replacement: &str, pattern: &Regex) -> Result<Vec<Piece>, TlsError> {
     let groups = pattern.captures_len() - 1;
-    let no_group = || TlsError::new("a $ in the replacement names no group of the pattern; write \\$ for the sign");
+    let no_group = || TlsError::new("a $ in the replacement names no group of the pattern; write \\$ for a literal $");
     let digit = |c: &char| c.to_digit(10).map(|digit| digit as usize);
     let mut pieces = Vec::new();
     let mut chars = replacement.chars().peekable();

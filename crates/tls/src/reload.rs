@@ -1,7 +1,8 @@
-//! Keeps a configuration in step with its settings and files. Connections that exist keep theirs.
+//! Certificate rotation: reloads a TLS configuration when its settings or files change. Existing
+//! connections are unaffected.
 //!
-//! Files are compared by their contents. They are small, and times of modification miss a change
-//! within one tick of the clock, or a link that points elsewhere.
+//! Files are compared by content. They are small, and modification times miss a change within one
+//! clock tick, or a retargeted symlink.
 
 use std::fmt;
 use std::sync::Arc;
@@ -66,7 +67,7 @@ impl<C> Loaded<C> {
         let (settings, now) = (&self.inputs.settings, unix_time(SystemTime::now()));
         let any = |side, mut results: Vec<Result<(), rustls::Error>>| {
             results.sort_by_key(Result::is_ok);
-            let refused = |error| TlsError::new(format!("nodes would refuse each other: {}", explain(&error, side)));
+            let refused = |error| TlsError::new(format!("nodes would reject each other: {}", explain(&error, side)));
             results.pop().unwrap_or(Ok(())).map_err(refused)
         };
         let (trust, chains) = (self.inputs.trust()?, || self.identities.chains());

@@ -75,7 +75,7 @@ impl ServerTls {
         let mut warnings = current.identities.warnings(advertised_hosts, now);
         if settings.client_auth() != ClientAuth::None && settings.truststore.is_none() {
             warnings.push(format!(
-                "every authority that this system trusts can issue certificates for clients; set {TRUSTSTORE_LOCATION}"
+                "every CA that this system trusts can issue certificates for clients; set {TRUSTSTORE_LOCATION}"
             ));
         }
         warnings.iter().map(|warning| format!("{}: {warning}", self.stores.label)).collect()

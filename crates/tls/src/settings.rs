@@ -209,7 +209,9 @@ impl Values<'_> {
         let text = match (self.text(KEYSTORE_KEY), self.text(KEYSTORE_CHAIN)) {
             (Some(key), Some(chain)) => Some(format!("{key}\n{chain}")),
             (None, None) => None,
-            _ => return Err(TlsError::new(format!("{KEYSTORE_KEY} and {KEYSTORE_CHAIN} belong together; set both"))),
+            _ => {
+                return Err(TlsError::new(format!("{KEYSTORE_KEY} and {KEYSTORE_CHAIN} require each other; set both")));
+            }
         };
         let store = self.store(KEYSTORE_LOCATION, (KEYSTORE_KEY, text), KEYSTORE_PASSWORD)?;
         Ok(store.map(|store| StoreSettings { key_password: self.text(KEY_PASSWORD).map(Secret), ..store }))

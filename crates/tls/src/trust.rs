@@ -1,9 +1,9 @@
-//! Decides whether a peer's chain is accepted.
+//! Verifies a peer's certificate chain.
 //!
-//! webpki, the verifier of rustls, judges all ordinary chains. It refuses some that Java accepts
+//! webpki, the verifier of rustls, handles all ordinary chains. It rejects some that Java accepts
 //! and that the usual recipes for Kafka produce, so these pass, too, if their dates are valid:
 //! - a certificate that is itself in the truststore;
-//! - one of version 1, or one marked as an authority, that a trusted authority signed directly;
+//! - one of version 1, or one marked as a CA, that a trusted CA signed directly;
 //! - a host that only the CN names.
 //!
 //! Key usages and Netscape's certificate types are checked here, as in Java: webpki ignores them.
@@ -61,7 +61,7 @@ impl Trust {
             trusted.push((subject, der));
         }
         if trusted.is_empty() {
-            return Err(TlsError::new("there is no certificate in it; add that of the authority"));
+            return Err(TlsError::new("there is no certificate in it; add the CA certificate"));
         }
         let algorithms = ring_provider().signature_verification_algorithms;
         Ok(Trust { trusted, authorities: Arc::new(authorities), algorithms })
@@ -72,7 +72,7 @@ impl Trust {
         // One odd certificate among the system's must not make the others useless.
         certificates.retain(|der| Certificate::parse(der).is_ok() && RootCertStore::empty().add(der.clone()).is_ok());
         Trust::new(certificates)
-            .map_err(|_| TlsError::new("this system has no certificates of authorities; set ssl.truststore.location"))
+            .map_err(|_| TlsError::new("this system has no CA certificates; set ssl.truststore.location"))
     }
 
     /// The trusted certificates that have the name of this one's issuer.
@@ -190,8 +190,8 @@ fn untrusted(leaf: &Certificate<'_>) -> Error {
             format!("is signed with {algorithm}, which is not supported; have it signed with RSA or ECDSA and SHA-256")
         }
         None => format!(
-            "is issued by {issuer}, which is not a trusted authority; add that authority's certificate to the \
-             truststore (ssl.truststore.location)"
+            "is issued by {issuer}, which is not a trusted CA; add that CA's certificate to the truststore \
+             (ssl.truststore.location)"
         ),
     };
     refused(leaf, &reason)

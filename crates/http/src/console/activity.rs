@@ -1,5 +1,4 @@
-//! What happens in the cluster, as sentences the page can say: derived from the differences between
-//! two versions of the metadata.
+//! The activity feed's events, derived from the differences between two metadata images.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Sizes of replicas and disks, which each broker knows only for itself. One survey of all brokers
-//! serves every page for a few seconds.
+//! Replica sizes and disk usage. All brokers are queried together, and the result is cached for a
+//! few seconds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -85,9 +85,11 @@ async fn ask(client: &Client) -> Disks {
         match answered {
             Ok((id, Ok(directories))) => drop(brokers.insert(id, directories)),
             Ok((id, Err(error))) => {
-                tracing::debug!(target: super::LOGGER, "the console does not know the disks of broker {id}: {error}")
+                tracing::debug!(target: super::LOGGER, "the console cannot describe the log directories of broker {id}: {error}")
             }
-            Err(error) => tracing::warn!(target: super::LOGGER, "the console's question for disks ended: {error}"),
+            Err(error) => {
+                tracing::warn!(target: super::LOGGER, "the console's task for describing log directories failed: {error}")
+            }
         }
     }
     Disks::new(brokers)

@@ -1,4 +1,4 @@
-//! Groups of all kinds, with the records that they have not read yet.
+//! Groups of all types, with their consumer lag.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -96,9 +96,11 @@ async fn ask_all(client: &Client, listed: &[GroupListing]) -> BTreeMap<String, G
         match asked.join_next().await {
             None => return details,
             Some(Ok(Ok(group))) => drop(details.insert(group.described.group_id.clone(), group)),
-            Some(Ok(Err(error))) => tracing::debug!(target: super::LOGGER, "the console leaves out a group: {error}"),
+            Some(Ok(Err(error))) => {
+                tracing::debug!(target: super::LOGGER, "the console cannot describe a group and omits it: {error}")
+            }
             Some(Err(error)) => {
-                tracing::warn!(target: super::LOGGER, "the console's question for a group ended: {error}")
+                tracing::warn!(target: super::LOGGER, "the console's task for describing a group failed: {error}")
             }
         }
     }

@@ -1,11 +1,10 @@
-//! Decides which requests the console answers. Pages of other sites must not be
-//! able to use it through the browser of somebody who reaches it.
+//! Protects the console against cross-site request forgery (CSRF) and DNS rebinding.
 //!
-//! - A name that leads to this machine may belong to another site (DNS rebinding). So `Host` must
-//!   be an address, or a name that is known to be ours.
+//! - A name that resolves to this machine may belong to another site (DNS rebinding). So `Host`
+//!   must be an address, or a name that is known to be ours.
 //! - Requests for data need [`HEADER`]. Browsers do not let other sites send it, and neither do
 //!   programs that can only be made to open an address.
-//! - `Origin` must be this site, if it is there.
+//! - `Origin` must be this site, if present.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -48,7 +47,7 @@ impl Guard {
     /// Why a request is refused, or `None` if it may be answered.
     pub fn refusal(&self, headers: &HeaderMap, is_for_data: bool, image: &MetadataImage) -> Option<String> {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-        let Some(host) = text(HOST.as_str()) else { return Some("the request names no host".to_owned()) };
+        let Some(host) = text(HOST.as_str()) else { return Some("the request has no Host header".to_owned()) };
         let name = host_name(host);
         if !self.is_ours(&name, image) {
             return Some(format!(
@@ -60,7 +59,7 @@ impl Guard {
         let is_foreign = |origin: &str| origin.split_once("://").is_none_or(|(_, site)| site != host);
         // A proxy may have changed the host, so the browser's `Sec-Fetch-Site` takes precedence.
         if text(ORIGIN.as_str()).is_some_and(is_foreign) && !from_same_site {
-            return Some("requests of other sites are not answered".to_owned());
+            return Some("cross-site requests are not allowed".to_owned());
         }
         (is_for_data && text(HEADER).is_none()).then(|| format!("requests for data need the header {HEADER}"))
     }

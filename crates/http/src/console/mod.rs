@@ -2,8 +2,8 @@
 //!
 //! The page is in `page/`: HTML, CSS and JavaScript without a build step. It gets its data from
 //! here, as JSON: the state of the cluster from this node's metadata, everything else through a
-//! Kafka client. So any broker's console shows the whole cluster. `guard` decides which requests
-//! are answered, `login` whose they are, and `visitor` what that user sees. `admin` and
+//! Kafka client. So any broker's console shows the whole cluster. `guard` rejects cross-site
+//! requests, `login` authenticates, and `user` filters by the user's permissions. `admin` and
 //! `produce` change the cluster.
 
 mod activity;
@@ -128,7 +128,7 @@ impl Parts {
         }
         Err(Failure::new(
             StatusCode::FORBIDDEN,
-            format!("{} needs the right {operation:?} on {resource}", caller.principal),
+            format!("{} needs the permission {operation:?} on {resource}", caller.principal),
         ))
     }
 
@@ -145,7 +145,7 @@ impl Parts {
     /// The console is read-only.
     pub(crate) fn check_may_write(&self) -> Result<(), Failure> {
         let message =
-            "the console may only read: set console.write.enable=true in server.properties and restart the node";
+            "the console is read-only: set console.write.enable=true in server.properties and restart the node";
         if self.may_write { Ok(()) } else { Err(Failure::new(StatusCode::FORBIDDEN, message)) }
     }
 

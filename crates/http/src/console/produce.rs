@@ -1,4 +1,4 @@
-//! Writes a single record by hand.
+//! Produces a single record from the console's form.
 
 use axum::body::{Body, to_bytes};
 use axum::extract::State;
@@ -52,8 +52,7 @@ async fn bytes(payload: Option<Payload>, schemas: Schemas<'_>) -> Result<Option<
 }
 
 pub(crate) async fn produce(State(console): State<Shared>, visitor: Visitor, body: Body) -> Answer {
-    let too_large =
-        |_| Failure::bad_request(format!("a record must arrive as a whole and have at most {BODY_BYTES} bytes"));
+    let too_large = |_| Failure::bad_request(format!("the record is incomplete or exceeds {BODY_BYTES} bytes"));
     let body = to_bytes(body, BODY_BYTES).await.map_err(too_large)?;
     let written: Written =
         serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("not a record: {error}")))?;

@@ -35,7 +35,7 @@ impl Query {
     /// It is no number.
     pub fn number<T: FromStr>(&self, name: &str) -> Result<Option<T>, Failure> {
         let Some(text) = self.get(name) else { return Ok(None) };
-        let refused = || Failure::bad_request(format!("{name} must be a whole number, not {text:?}"));
+        let refused = || Failure::bad_request(format!("{name} must be an integer, not {text:?}"));
         text.trim().parse().map(Some).map_err(|_| refused())
     }
 }

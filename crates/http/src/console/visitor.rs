@@ -33,7 +33,7 @@ impl FromRequestParts<Shared> for Visitor {
     type Rejection = Failure;
 
     async fn from_request_parts(request: &mut Parts, console: &Shared) -> Result<Visitor, Failure> {
-        let unnamed = || Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "the listener has not named the caller");
+        let unnamed = || Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "the connection has no principal");
         let caller = request.extensions.get::<Caller>().cloned().ok_or_else(unnamed)?;
         // The authorizer and the audit log of changes need the user. Otherwise all share one client.
         let user = (console.authorizer.is_configured() || console.may_write).then_some(&caller);

@@ -27,7 +27,7 @@ fn tables() -> String {
     for section in SECTIONS {
         // Writing to a string cannot fail.
         let _written =
-            write!(text, "\n## {}\n\n| metric | labels | type | meaning |\n|---|---|---|---|\n", section.title);
+            write!(text, "\n## {}\n\n| Metric | Labels | Type | Description |\n|---|---|---|---|\n", section.title);
         for Metric { name, kind, labels, help } in section.metrics {
             let labels = if labels.is_empty() { "–".to_owned() } else { format!("`{}`", labels.join("`, `")) };
             let _written = writeln!(text, "| `{name}` | {labels} | {} | {help} |", kind.name());

@@ -1,5 +1,4 @@
-//! The answer to `GET /metrics`. The other crates count and measure; this module writes their
-//! figures.
+//! Serves `GET /metrics`. The other crates count and measure; this module formats their values.
 //!
 //! Reading order: `table` (all metrics), [`text`], `page` (the format).
 

@@ -1,4 +1,5 @@
-//! What the partitions that this broker leads have in the bucket, and its requests to the bucket.
+//! Object storage metrics: this broker's requests, and the remote data of the partitions that it
+//! leads.
 
 use std::collections::BTreeMap;
 

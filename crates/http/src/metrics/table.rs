@@ -50,75 +50,79 @@ macro_rules! metrics {
 }
 
 metrics! {
-    "The node" {
+    "Node" {
         NODE_READY = Gauge "raftsman_node_ready" []
-            "1 once the node serves, 0 before.";
+            "1 once the node is serving requests, otherwise 0.";
         BUILD_INFO = Gauge "raftsman_build_info" ["version"]
             "Always 1. The label is the version of Raftsman.";
         PANICS = Counter "raftsman_contained_panics_total" []
-            "Bugs that ended a request or a connection, and not the node. Should be 0; the log has each with `panicked at`.";
+            "Panics that failed a request or connection without stopping the node. Should be 0; search the log for \
+             `panicked at`.";
         REFUSALS = Counter "raftsman_authorizer_refusals_total" []
-            "Times that a caller lacked a right that it asked for, also with `authorizer.log.only`. The audit log names them.";
+            "Authorization denials, including those not enforced because of `authorizer.log.only`. The audit log has \
+             details.";
         BROKER_STATE = Gauge "kafka_server_kafkaserver_brokerstate" []
-            "3 while the broker is part of the cluster, 1 before and while the controller has fenced it, 6 while it stops.";
+            "Broker state: 1 (starting or fenced), 3 (running) or 6 (shutting down).";
         START_TIME = Gauge "process_start_time_seconds" []
-            "When the node started, in seconds since 1970.";
+            "Start time of the node, as a Unix timestamp.";
         CPU_SECONDS = Counter "process_cpu_seconds_total" []
-            "Processor time that the process has used.";
+            "CPU time used by the process.";
         RESIDENT_BYTES = Gauge "process_resident_memory_bytes" []
-            "Memory of the process, without the page cache.";
+            "Resident memory of the process, excluding the page cache.";
         OPEN_FILES = Gauge "process_open_fds" []
-            "Open files and connections.";
+            "Open file descriptors, including sockets.";
         MAX_FILES = Gauge "process_max_fds" []
-            "How many may be open.";
+            "Limit on open file descriptors (ulimit -n).";
     }
     "Quotas" {
         THROTTLED = Counter "raftsman_quota_throttled_total" ["quota", "user", "client_id", "address"]
-            "Requests and connections that were over a quota, for the 100 quotas that were exceeded last within an hour.";
+            "Requests and connections throttled by a quota. Covers the 100 most recently exceeded quotas of the last \
+             hour.";
         THROTTLED_SECONDS = Counter "raftsman_quota_throttled_seconds_total" ["quota", "user", "client_id", "address"]
-            "The pauses that these were given, added up.";
+            "Total throttle time imposed by a quota.";
     }
     "Connections" {
         CONNECTIONS = Gauge "kafka_server_socket_server_metrics_connections" ["listener"]
-            "Open connections, those of other brokers included.";
+            "Open connections, including inter-broker connections.";
         CONNECTIONS_OPENED = Counter "kafka_server_socket_server_metrics_connection_creation_total" ["listener"]
-            "Connections that were accepted.";
+            "Accepted connections.";
         CONNECTIONS_REFUSED = Counter "kafka_server_socket_server_metrics_connection_refusal_total" ["listener"]
-            "Connections that were closed at once because of max.connections.per.ip.";
+            "Connections rejected because of max.connections.per.ip.";
         LOGINS = Counter "kafka_server_socket_server_metrics_successful_authentication_total" ["listener"]
-            "Successful SASL logins.";
+            "Successful SASL authentications, excluding re-authentications.";
         FAILED_LOGINS = Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]
-            "SASL logins that were refused.";
+            "Failed SASL authentications.";
         REAUTHENTICATIONS = Counter "kafka_server_socket_server_metrics_successful_reauthentication_total" ["listener"]
-            "SASL sessions that were renewed on their connection. They do not count as logins.";
+            "Successful SASL re-authentications.";
         FAILED_REAUTHENTICATIONS = Counter "kafka_server_socket_server_metrics_failed_reauthentication_total" ["listener"]
-            "Renewals of SASL sessions that were refused.";
+            "Failed SASL re-authentications.";
         FAILED_HANDSHAKES = Counter "raftsman_network_failed_handshakes_total" ["listener"]
-            "TLS handshakes that either side refused, and plaintext on a TLS port.";
+            "TLS handshakes rejected by either side, and plaintext connections to a TLS port.";
         PREVIOUS_PROTOCOL_CONNECTIONS = Gauge "raftsman_network_previous_protocol_connections" ["listener"]
             "Open connections that use the protocol in previous.security.protocol.map.";
         CERTIFICATE_EXPIRY = Gauge "raftsman_certificate_expiry_time_seconds" ["listener"]
-            "When the first certificate in a listener's own chain expires, in seconds since 1970.";
+            "Earliest expiry in the listener's certificate chain, as a Unix timestamp.";
     }
     "Requests" {
         REQUESTS = Counter "kafka_network_requestmetrics_requests_total" ["request"]
-            "Answered requests. An API appears with its first request.";
+            "Completed requests. An API appears after its first request.";
         REQUEST_ERRORS = Counter "kafka_network_requestmetrics_errors_total" ["request", "error"]
-            "Error codes in answers. One answer may have several, for example one for each partition.";
+            "Error codes in responses. A response can have several, such as one per partition.";
         REQUEST_TIME = Histogram "kafka_network_requestmetrics_totaltimems" ["request"]
-            "Milliseconds from a request to its answer. Waiting counts: for data in Fetch, for replicas in Produce, for members in JoinGroup.";
+            "Request latency in milliseconds, including waits for data (Fetch), replicas (Produce) and members \
+             (JoinGroup).";
     }
     "Topics" {
         BYTES_IN = Counter "kafka_server_brokertopicmetrics_bytesin_total" ["topic"]
-            "Bytes of records that clients have written on this broker, compressed as they came.";
+            "Record bytes produced to this broker, as compressed by the producer.";
         MESSAGES_IN = Counter "kafka_server_brokertopicmetrics_messagesin_total" ["topic"]
-            "Records that clients have written on this broker.";
+            "Records produced to this broker.";
         BYTES_OUT = Counter "kafka_server_brokertopicmetrics_bytesout_total" ["topic"]
-            "Bytes of records that consumers have read on this broker.";
+            "Record bytes that consumers fetched from this broker.";
         FAILED_PRODUCE = Counter "kafka_server_brokertopicmetrics_failedproducerequests_total" ["topic"]
-            "Batches that were refused, except because another broker leads.";
+            "Rejected produce batches, excluding not-leader errors.";
         FAILED_FETCH = Counter "kafka_server_brokertopicmetrics_failedfetchrequests_total" ["topic"]
-            "Reads that failed because of damaged data, a failed disk, or too many open files.";
+            "Fetches that failed because of corrupt data, a failed disk, or too many open files.";
     }
     "Replication" {
         PARTITIONS = Gauge "kafka_server_replicamanager_partitioncount" []
@@ -126,25 +130,26 @@ metrics! {
         LEADERS = Gauge "kafka_server_replicamanager_leadercount" []
             "Partitions that this broker leads.";
         UNDER_REPLICATED = Gauge "kafka_server_replicamanager_underreplicatedpartitions" []
-            "Of those, partitions with a replica that is not in sync.";
+            "Under-replicated partitions that this broker leads.";
         UNDER_MIN_ISR = Gauge "kafka_server_replicamanager_underminisrpartitioncount" []
-            "Of those, partitions with fewer in-sync replicas than min.insync.replicas: writes with acks=all fail.";
+            "Partitions led by this broker whose ISR is smaller than min.insync.replicas. Writes to them with \
+             acks=all fail.";
         AT_MIN_ISR = Gauge "kafka_server_replicamanager_atminisrpartitioncount" []
-            "Of those, partitions with just min.insync.replicas in-sync replicas.";
+            "Partitions led by this broker whose ISR size equals min.insync.replicas.";
         REASSIGNING = Gauge "kafka_server_replicamanager_reassigningpartitions" []
-            "Of those, partitions whose replicas are being moved.";
+            "Partitions led by this broker that are being reassigned.";
         OFFLINE_REPLICAS = Gauge "kafka_server_replicamanager_offlinereplicacount" []
-            "Replicas on this broker that are not served, for example because their log directory has failed.";
+            "Offline replicas on this broker, such as those in a failed log directory.";
         ISR_SHRINKS = Counter "kafka_server_replicamanager_isrshrinks_total" []
-            "How often replicas left the ISR of a partition that this broker leads.";
+            "ISR shrinks of partitions that this broker leads.";
         ISR_EXPANDS = Counter "kafka_server_replicamanager_isrexpands_total" []
-            "How often replicas joined the ISR of a partition that this broker leads.";
+            "ISR expansions of partitions that this broker leads.";
         PARTITION_UNDER_REPLICATED = Gauge "kafka_cluster_partition_underreplicated" ["topic", "partition"]
-            "1 if a replica is not in sync, otherwise 0. From the partition's leader.";
+            "1 if the partition is under-replicated, otherwise 0. Reported by the leader.";
         MAX_LAG = Gauge "kafka_server_replicafetchermanager_maxlag" []
-            "Committed records that this broker's slowest follower replica does not have yet.";
+            "Maximum replication lag among this broker's follower replicas, in committed records.";
         FOLLOWER_LAG = Gauge "kafka_server_fetcherlagmetrics_consumerlag" ["topic", "partition"]
-            "The same for each replica that follows.";
+            "Replication lag of a follower replica, in committed records.";
         REPLICATED_IN = Counter "kafka_server_brokertopicmetrics_replicationbytesin_total" []
             "Bytes of records received from leaders.";
         REPLICATED_OUT = Counter "kafka_server_brokertopicmetrics_replicationbytesout_total" []
@@ -152,77 +157,84 @@ metrics! {
     }
     "Logs and disks" {
         LOG_SIZE = Gauge "kafka_log_log_size" ["topic", "partition"]
-            "Bytes of the replica on this broker.";
+            "Size of the replica on this broker, in bytes.";
         LOG_START = Gauge "kafka_log_log_logstartoffset" ["topic", "partition"]
-            "The replica's first offset. In a tiered topic it may be in the bucket.";
+            "Log start offset of the replica. With tiered storage, that record may be in object storage.";
         LOG_END = Gauge "kafka_log_log_logendoffset" ["topic", "partition"]
-            "The offset that the replica's next record gets.";
+            "Log end offset of the replica: the offset of the next record.";
         TOPIC_OFFSET = Gauge "kafka_topic_partition_current_offset" ["topic", "partition"]
-            "The end of the committed records. From the partition's leader, so each partition is there once.";
+            "High watermark of the partition. Reported only by the leader.";
         FLUSH_TIME = Histogram "kafka_log_logflushstats_logflushrateandtimems" ["directory"]
-            "Milliseconds that flushes took. One flush may be for many partitions.";
+            "Log flush (fsync) latency in milliseconds. One flush can cover many partitions.";
         DIRECTORY_OFFLINE = Gauge "raftsman_log_directory_offline" ["directory"]
-            "1 if the log directory has failed: none of its replicas is served.";
+            "1 if the log directory has failed and its replicas are offline.";
         DIRECTORY_FULL = Gauge "raftsman_log_directory_full" ["directory"]
-            "1 if its disk has no more free space than log.dirs.reserved.bytes: Produce to the replicas in it is refused.";
+            "1 if the log directory's free disk space is at most log.dirs.reserved.bytes, so that produce requests \
+             to it are rejected.";
         DIRECTORY_FREE = Gauge "raftsman_log_directory_free_bytes" ["directory"]
-            "Bytes that were free on the log directory's disk when it was last checked.";
+            "Free disk space of the log directory at the last check.";
     }
     "Backups" {
         BACKUP_AGE = Gauge "raftsman_backup_age_seconds" []
-            "Time since the last snapshot of the metadata, or since this broker began to take them; 0 on the other brokers.";
+            "Time since the last metadata backup, or since this broker became responsible for backups. 0 on other \
+             brokers.";
         BACKUP_INTERVAL = Gauge "raftsman_backup_interval_seconds" []
             "`backup.interval.ms` in seconds; 0 without backups.";
     }
-    "The bucket" {
+    "Object storage" {
         REMOTE_SIZE = Gauge "kafka_server_brokertopicmetrics_remotelogsizebytes" ["topic"]
-            "Bytes of records in the bucket, tiered or as a backup, of the partitions that this broker leads. Only brokers with a bucket have these metrics.";
+            "Tiered and backed-up record bytes in object storage, for partitions that this broker leads. Absent \
+             without object storage.";
         REMOTE_UNCOPIED = Gauge "raftsman_remote_uncopied_bytes" ["topic"]
-            "Bytes of these partitions that only the disks have.";
+            "Bytes not yet uploaded to object storage, for partitions that this broker leads.";
         REMOTE_LAG_BYTES = Gauge "kafka_server_brokertopicmetrics_remotecopylagbytes" ["topic"]
-            "Of those, bytes in closed segments of a tiered topic that are due for copying. Also measured while the bucket is down.";
+            "Bytes in closed segments of a tiered topic that are due for upload. Also reported during an object \
+             storage outage.";
         REMOTE_LAG_SEGMENTS = Gauge "kafka_server_brokertopicmetrics_remotecopylagsegments" ["topic"]
-            "The number of these segments.";
+            "Closed segments of a tiered topic that are due for upload.";
         REMOTE_WAITS = Gauge "raftsman_remote_copy_waits_for_transaction" ["topic", "partition"]
-            "1 while an open transaction keeps such a segment from being copied. This and the next two come from a tiered partition's leader.";
+            "1 while an open transaction blocks the upload of a tiered partition's segment. Reported by the leader.";
         LOCAL_START = Gauge "raftsman_remote_local_start_offset" ["topic", "partition"]
-            "The first offset on the leader's disk. Older records are read from the bucket.";
+            "Local log start offset of a tiered partition; older records are read from object storage. Reported by \
+             the leader.";
         REMOTE_END = Gauge "raftsman_remote_end_offset" ["topic", "partition"]
-            "The first offset that is not copied yet.";
+            "First offset of a tiered partition that is not yet uploaded. Reported by the leader.";
         REMOTE_COPY_BYTES = Counter "kafka_server_brokertopicmetrics_remotecopybytes_total" []
-            "Bytes that this broker's partitions have uploaded.";
+            "Bytes that this broker's partitions uploaded to object storage.";
         REMOTE_COPY_REQUESTS = Counter "kafka_server_brokertopicmetrics_remotecopyrequests_total" []
-            "Requests to the bucket for copying, expiring and deleting.";
+            "Object storage requests for uploading, expiring and deleting segments.";
         REMOTE_COPY_ERRORS = Counter "kafka_server_brokertopicmetrics_remotecopyerrors_total" []
-            "Times that this work has failed for a partition. It is repeated, and the log has the reason.";
+            "Failed attempts to upload, expire or delete a partition's remote segments. The broker logs the cause \
+             and retries.";
         REMOTE_FETCH_BYTES = Counter "kafka_server_brokertopicmetrics_remotefetchbytes_total" []
-            "Bytes that this broker has downloaded for consumers.";
+            "Bytes downloaded from object storage for consumers.";
         REMOTE_FETCH_REQUESTS = Counter "kafka_server_brokertopicmetrics_remotefetchrequests_total" []
-            "Requests to the bucket for consumers.";
+            "Object storage requests made for consumers.";
         REMOTE_FETCH_ERRORS = Counter "kafka_server_brokertopicmetrics_remotefetcherrors_total" []
-            "Of those, requests that the bucket refused or did not answer.";
+            "Object storage requests for consumers that failed or timed out.";
         REMOTE_CACHE = Gauge "raftsman_remote_cache_bytes" []
-            "Memory for what was read from the bucket or is being read, of at most `remote.cache.bytes`.";
+            "Memory used by cached and in-flight reads from object storage, limited by `remote.cache.bytes`.";
     }
     "Consumer groups" {
         GROUPS = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroups" ["type", "state"]
             "Groups that this broker coordinates.";
         REBALANCES = Counter "kafka_server_group_coordinator_metrics_rebalance_total" []
-            "New assignments of groups that this broker coordinates.";
+            "Rebalances of groups that this broker coordinates.";
         OFFSET_COMMITS = Counter "kafka_server_group_coordinator_metrics_offset_commit_total" []
             "Offsets that were committed for groups that this broker coordinates.";
         SHARE_ACKNOWLEDGEMENTS = Counter "kafka_server_sharegroupmetrics_recordacknowledgements_total" ["ackType"]
             "Records that members of share groups have accepted, released, rejected or renewed.";
         FETCH_SESSIONS = Gauge "kafka_server_fetchsessioncache_numincrementalfetchsessions" []
-            "Consumers whose partitions this broker remembers between their fetches.";
+            "Incremental fetch sessions on this broker.";
         FETCH_SESSION_PARTITIONS = Gauge "kafka_server_fetchsessioncache_numincrementalfetchpartitionscached" []
-            "Partitions in all these sessions.";
+            "Partitions cached in this broker's incremental fetch sessions.";
         GROUP_OFFSET = Gauge "kafka_consumergroup_current_offset" ["consumergroup", "topic", "partition"]
-            "The offset that the group has committed. From the group's coordinator, so each group is there once.";
+            "Committed offset of the group. Reported only by the group coordinator.";
         GROUP_LAG = Gauge "kafka_consumergroup_lag" ["consumergroup", "topic", "partition"]
-            "Records that the group has not read yet: committed offsets of the partition behind the group's.";
+            "Consumer lag in records: the partition's high watermark minus the group's committed offset.";
         GROUP_LAG_SECONDS = Gauge "kafka_consumergroup_lag_seconds" ["consumergroup", "topic", "partition"]
-            "The age of the first record that the group has not read yet, by its timestamp. 0 if the group has read everything.";
+            "Consumer lag in seconds: the age of the group's first unconsumed record, by its timestamp. 0 if the \
+             group has caught up.";
     }
     "Transactions" {
         TRANSACTIONS_OPEN = Gauge "raftsman_transactions_open" []
@@ -232,60 +244,61 @@ metrics! {
         TRANSACTIONS_ENDING = Gauge "raftsman_transactions_ending" []
             "Transactions that are committed or aborted and wait for markers in their partitions.";
     }
-    "The schema registry" {
+    "Schema registry" {
         REGISTRY_AVAILABLE = Gauge "raftsman_schema_registry_available" []
-            "1 while this broker can catch up with `_schemas`. Only brokers that serve or have needed schemas have these metrics.";
+            "1 while this broker can catch up with `_schemas`. Absent on brokers that have neither served nor used \
+             schemas.";
         REGISTRY_OFFSET = Gauge "raftsman_schema_registry_offset" []
-            "How far this broker has read `_schemas`.";
+            "Offset up to which this broker has read `_schemas`.";
         REGISTRY_SUBJECTS = Gauge "raftsman_schema_registry_subjects" []
-            "Subjects, soft-deleted ones too.";
+            "Subjects in the schema registry, including soft-deleted ones.";
         REGISTRY_VERSIONS = Gauge "raftsman_schema_registry_versions" []
-            "Versions of all subjects, soft-deleted ones too.";
+            "Schema versions across all subjects, including soft-deleted ones.";
         REGISTRY_REQUESTS = Counter "raftsman_schema_registry_requests_total" ["status"]
-            "HTTP requests that this broker's registry has answered. Status 409 is an incompatible schema.";
+            "Requests completed by this broker's schema registry. Status 409 indicates an incompatible schema.";
     }
-    "The HTTP proxy" {
+    "HTTP proxy" {
         PROXY_REQUESTS = Counter "raftsman_http_proxy_requests_total" ["status"]
-            "HTTP requests that this broker's proxy has answered. Only brokers with `http.proxy.listener` have these metrics.";
+            "Requests completed by this broker's HTTP proxy. Absent without `http.proxy.listener`.";
         PROXY_WRITTEN = Counter "raftsman_http_proxy_records_written_total" []
-            "Records that brokers have acknowledged.";
+            "Records produced through the HTTP proxy and acknowledged.";
         PROXY_FAILED = Counter "raftsman_http_proxy_records_failed_total" ["error_code"]
-            "Records that were answered with an error of their own, for which the request's status may be 200.";
+            "Records that the HTTP proxy failed to produce. The status of their request can still be 200.";
         PROXY_READ = Counter "raftsman_http_proxy_records_read_total" []
-            "Records in answers to consumer instances.";
+            "Records consumed through the HTTP proxy.";
         PROXY_CONSUMERS = Gauge "raftsman_http_proxy_consumers" []
-            "Consumer instances, of at most `http.proxy.consumers.max`.";
+            "Consumer instances in the HTTP proxy, limited by `http.proxy.consumers.max`.";
         PROXY_MEMORY = Gauge "raftsman_http_proxy_buffered_bytes" []
-            "Memory of bodies and of unacknowledged records. At 192 MiB requests get status 429.";
+            "HTTP proxy memory used by bodies and unacknowledged records. At 192 MiB, requests fail with status 429.";
     }
     "Controllers" {
         ACTIVE_CONTROLLER = Gauge "kafka_controller_kafkacontroller_activecontrollercount" []
-            "1 on the active controller, 0 on the others. The sum has to be 1.";
+            "1 on the active controller, 0 on the others. The cluster-wide sum should be 1.";
         ACTIVE_BROKERS = Gauge "kafka_controller_kafkacontroller_activebrokercount" []
-            "Brokers that are part of the cluster. This and the next five are 0 on controllers that are not active.";
+            "Registered, unfenced brokers. 0 on standby controllers.";
         FENCED_BROKERS = Gauge "kafka_controller_kafkacontroller_fencedbrokercount" []
-            "Registered brokers that the cluster does without, for example because they have stopped.";
+            "Fenced brokers, such as those that have stopped. 0 on standby controllers.";
         TOPICS = Gauge "kafka_controller_kafkacontroller_globaltopiccount" []
-            "Topics of the cluster.";
+            "Topics in the cluster. 0 on standby controllers.";
         CLUSTER_PARTITIONS = Gauge "kafka_controller_kafkacontroller_globalpartitioncount" []
-            "Partitions of the cluster.";
+            "Partitions in the cluster. 0 on standby controllers.";
         OFFLINE_PARTITIONS = Gauge "kafka_controller_kafkacontroller_offlinepartitionscount" []
-            "Partitions without a leader: they can be neither written nor read.";
+            "Offline partitions, which have no leader and cannot be read or written. 0 on standby controllers.";
         UNCLEAN_ELECTIONS = Counter "kafka_controller_controllerstats_uncleanleaderelections_total" []
-            "Leaders that this controller has elected although they may lack committed records.";
+            "Unclean leader elections by this controller. Each can lose committed records.";
         IMBALANCED = Gauge "kafka_controller_kafkacontroller_preferredreplicaimbalancecount" []
-            "Partitions that another replica leads than the preferred one.";
+            "Partitions not led by their preferred replica. 0 on standby controllers.";
         ELECTIONS = Counter "kafka_controller_kafkacontroller_newactivecontrollers_total" []
-            "Elections of an active controller that this one has seen since it started.";
+            "Controller elections that this controller has seen since startup.";
         RAFT_TERM = Gauge "kafka_server_raftmetrics_current_epoch" []
-            "The term of the metadata quorum.";
+            "Current epoch (Raft term) of the metadata quorum.";
         RAFT_LEADER = Gauge "kafka_server_raftmetrics_current_leader" []
             "The node.id of the active controller, -1 if this controller knows none.";
         RAFT_END = Gauge "kafka_server_raftmetrics_log_end_offset" []
-            "The end of this controller's metadata log.";
+            "End offset of this controller's metadata log.";
         RAFT_COMMITTED = Gauge "kafka_server_raftmetrics_high_watermark" []
-            "The end of the entries that a majority has, as far as this controller knows.";
+            "High watermark of the metadata log, as known to this controller.";
         RAFT_APPLIED = Gauge "kafka_controller_kafkacontroller_lastappliedrecordoffset" []
-            "The last entry that this controller has applied.";
+            "Offset of the last metadata record that this controller applied.";
     }
 }

@@ -1,5 +1,5 @@
-//! Slows down the guessing of passwords. The limit is by address and not by name, so that a
-//! stranger cannot lock a user out.
+//! Rate-limits failed authentication. The limit is per address, not per user name, so that an
+//! unauthenticated client cannot lock a user out.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};

@@ -1,4 +1,5 @@
-//! Basic logins. Clients send their password with every request, and checking one is slow.
+//! HTTP Basic authentication. Clients send their password with every request, and checking one is
+//! slow.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -67,7 +68,8 @@ impl BasicLogins {
                  sets listener.name.{name}.ssl.keystore.location and listener.name.{name}.ssl.client.auth=required",
             )));
         }
-        let missing = "send the name and password of a user of this cluster, as with curl -u or basic.auth.user.info";
+        let missing = "Basic authentication is required: send the name and password of a user of this cluster, as with curl -u \
+             or basic.auth.user.info";
         let (name, password) = name_and_password(headers).ok_or_else(|| unknown(missing))?;
         match self.check(&caller, &name, &password).await {
             Ok(()) => Ok(Caller { principal: Principal::User(name.into()), ..caller }),

@@ -36,9 +36,9 @@ pub(crate) enum Rejection {
 impl Rejection {
     pub fn message(self) -> String {
         match self {
-            Rejection::Wrong => "the name or the password is wrong".to_owned(),
+            Rejection::Wrong => "invalid user name or password".to_owned(),
             Rejection::TooMany { seconds } => {
-                format!("too many wrong passwords from this address: try again in {seconds} s")
+                format!("too many failed authentication attempts from this address: try again in {seconds} s")
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Answers, and failures with Confluent's codes.
+//! Responses, and errors with Confluent's error codes.
 
 use axum::body::Body;
 use axum::http::StatusCode;

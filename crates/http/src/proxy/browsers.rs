@@ -1,7 +1,7 @@
-//! Keeps web pages from using the proxy through the browser of somebody who reaches it.
+//! Protects the proxy against cross-site request forgery (CSRF).
 //!
-//! Browsers send `Origin` with all but GET, and `Sec-Fetch-*` only over HTTPS and to their own machine.
-//! That leaves a GET over HTTP, which here shows topics and consumes records.
+//! Browsers send `Origin` with all but GET, and `Sec-Fetch-*` only over HTTPS and to their own
+//! machine. That leaves a GET over HTTP, which here shows topics and consumes records.
 
 use axum::http::request::Parts;
 
@@ -12,7 +12,7 @@ use crate::console::guard::{host_name, is_local};
 pub(super) fn refusal(head: &Parts, needs_login: bool, advertised_url: Option<&str>) -> Option<&'static str> {
     let has = |name: &str| head.headers.contains_key(name);
     if has("origin") || header(head, "sec-fetch-site").is_some_and(|site| site != "none") {
-        return Some("requests of web pages, with Origin or Sec-Fetch-Site, are not answered");
+        return Some("browser requests (with Origin or Sec-Fetch-Site) are rejected to prevent CSRF");
     }
     // No page can add this header, and a browser never sends it without `Sec-Fetch-Site`.
     if has("sec-fetch-mode") {

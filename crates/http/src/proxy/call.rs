@@ -1,4 +1,4 @@
-//! A request whose user is known, and what that user may use.
+//! An authenticated request and its authorization checks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -60,7 +60,7 @@ impl Call {
             None => caller,
         };
         if MediaType::accepted(header(&head, "accept")).next().is_none() {
-            return Err(Failure::new(406, "answers are JSON: send Accept: application/json"));
+            return Err(Failure::new(406, "responses are JSON: send Accept: application/json"));
         }
         Ok(Call { proxy, caller, head, parameters: Vec::new() })
     }
@@ -78,7 +78,7 @@ impl Call {
         if self.proxy.config.authorizer.is_authorized(&self.proxy.metadata.load(), &self.caller, operation, resource) {
             return Ok(());
         }
-        Err(Failure::new(40301, format!("{} needs the right {operation:?} on {resource}", self.caller.principal)))
+        Err(Failure::new(40301, format!("{} needs the permission {operation:?} on {resource}", self.caller.principal)))
     }
 
     /// The topics on which the caller has a right, by name. Refusals are not logged.
@@ -106,7 +106,7 @@ impl Call {
     /// The partition in the path, if the route has one.
     pub(super) fn partition(&self) -> Result<Option<i32>, Failure> {
         let text = Some(self.parameter("partition")).filter(|text| !text.is_empty());
-        text.map(str::parse).transpose().map_err(|_| Failure::new(404, "a partition is named by its number"))
+        text.map(str::parse).transpose().map_err(|_| Failure::new(404, "the partition must be a number"))
     }
 
     /// The URL of this broker's proxy.
@@ -168,7 +168,7 @@ impl Call {
 pub(super) async fn next_chunk(chunks: &mut BodyDataStream, deadline: Instant) -> Result<Option<Bytes>, Failure> {
     let next = timeout_at(deadline, chunks.next()).await;
     let next = next.map_err(|_| Failure::new(408, "the body did not arrive in time"))?;
-    next.transpose().map_err(|error| Failure::new(400, format!("the body is cut off: {error}")))
+    next.transpose().map_err(|error| Failure::new(400, format!("the body is truncated: {error}")))
 }
 
 /// A name as a part of a URL's path.

@@ -1,4 +1,4 @@
-//! The fields of a request's body. As with Confluent, numbers and booleans may stand in quotes.
+//! The fields of a request's body. As with Confluent, numbers and booleans may be quoted.
 
 use std::str::FromStr;
 
@@ -77,7 +77,7 @@ impl<'a> Field<'a> {
     }
 
     pub fn number<T: FromStr>(self) -> Result<Option<T>, Failure> {
-        self.read("a whole number within its range", |_| self.unquoted()?.trim().parse().ok())
+        self.read("an integer within the field's range", |_| self.unquoted()?.trim().parse().ok())
     }
 
     pub fn flag(self) -> Result<Option<bool>, Failure> {

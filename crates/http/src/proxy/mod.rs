@@ -1,7 +1,8 @@
 //! Confluent's REST Proxy, served at `http.proxy.listener`: records are written and read over HTTP.
 //!
-//! The proxy is a Kafka client that names its caller to the brokers, so the caller's ACLs and quotas
-//! apply. Its routes, and the rights that are checked before them, are in `router::proxy`.
+//! The proxy is a Kafka client that names its caller to the brokers, so the caller's ACLs and
+//! quotas apply. Its routes, and the permissions that are checked before them, are in
+//! `router::proxy`.
 //!
 //! Reading order: `call` (a request and its user), `users`, `json` and `fields` (bodies), then
 //! `produce`, `consume`, `metadata` or `clusters`.

@@ -78,7 +78,7 @@ impl Charge {
         if self.bytes() + bytes > USER_BYTES {
             return Err(Failure::new(
                 413,
-                format!("the request needs more than {USER_BYTES} bytes: send less at once"),
+                format!("the request needs more than {USER_BYTES} bytes: send smaller requests"),
             ));
         }
         let acquire = async {

@@ -1,5 +1,5 @@
-//! The schema registry's side of HTTP: logins, media types and limits. Its paths, and the rights
-//! that they need, are in `raftsman_schemas::registry`.
+//! The schema registry's HTTP layer: authentication, media types and limits. Its paths, and the
+//! permissions that they need, are in `raftsman_schemas::registry`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,7 +76,8 @@ impl RegistryEndpoint {
     }
 
     async fn read(&self, headers: &HeaderMap, body: Body) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Response> {
-        let refusal = || Response::error(413, 413, &format!("The body is cut off, or exceeds {MAX_BODY_BYTES} bytes"));
+        let refusal =
+            || Response::error(413, 413, &format!("The body is truncated, or exceeds {MAX_BODY_BYTES} bytes"));
         let announced = body.size_hint().lower();
         if announced > MAX_BODY_BYTES as u64 {
             // Other clients read no answer before they have sent their body.
@@ -131,7 +132,7 @@ fn check_origin(headers: &HeaderMap, has_login: bool) -> Result<(), Response> {
         // A proxy has changed the host.
         None => text(headers, "sec-fetch-site") == Some("same-origin"),
     };
-    if is_own { Ok(()) } else { Err(Response::error(403, 403, "Pages of other sites are not answered")) }
+    if is_own { Ok(()) } else { Err(Response::error(403, 403, "Cross-site requests are not allowed")) }
 }
 
 /// A caller that names none of the three types gets the registry's own.

@@ -1,4 +1,4 @@
-//! Who may read `/metrics`, which names topics, groups and users.
+//! Access control for `/metrics`, which exposes the names of topics, groups and users.
 
 use axum::Extension;
 use axum::extract::{Request, State};
@@ -31,8 +31,8 @@ pub(super) async fn check(
         return next.run(request).await;
     }
     let message = format!(
-        "{} may not describe the cluster, which /metrics needs: set metrics.bearer.token on this node and send the header \
-         \"Authorization: Bearer TOKEN\", or use the client certificate of a user with that right\n",
+        "{} may not describe the cluster, which /metrics needs: set metrics.bearer.token on this node and send the \
+         header \"Authorization: Bearer TOKEN\", or use the client certificate of a user with that permission\n",
         caller.principal
     );
     (StatusCode::FORBIDDEN, message).into_response()

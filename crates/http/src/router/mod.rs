@@ -1,5 +1,6 @@
-//! All routes of a node, and the right that each needs. Each listener serves only its own part,
-//! because the console shows records and `health.listener` is open to every monitoring system.
+//! All routes of a node, and the permission that each needs. Each listener serves only its own
+//! part, because the console shows records and `health.listener` is open to every monitoring
+//! system.
 
 mod metrics_access;
 pub(crate) mod proxy;

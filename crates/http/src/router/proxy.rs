@@ -1,5 +1,5 @@
 //! The routes of the HTTP proxy. They are matched here and not by axum, because its clients send
-//! trailing and doubled slashes.
+//! trailing and duplicate slashes.
 
 use std::sync::{Arc, LazyLock};
 

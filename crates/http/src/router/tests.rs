@@ -148,9 +148,9 @@ async fn no_change_passes_a_read_only_console_another_site_or_the_right_to_look(
     for (uri, body) in changes() {
         assert_ne!(send(&writable, "alice", &uri, &body, None).await.status(), 403, "{uri}");
         for (router, header, reason) in [
-            (&read_only, None, "may only read"),
-            (&writable, Some((ORIGIN, "http://other.example")), "other sites"),
-            (&looking, None, "needs the right"),
+            (&read_only, None, "is read-only"),
+            (&writable, Some((ORIGIN, "http://other.example")), "cross-site"),
+            (&looking, None, "needs the permission"),
         ] {
             let (status, text) = read(send(router, "alice", &uri, &body, header).await).await;
             assert!(status == 403 && text.contains(reason), "{uri}: {status} {text}");

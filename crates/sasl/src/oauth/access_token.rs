@@ -1,4 +1,4 @@
-//! How a client comes by its token.
+//! How a client obtains its OAuth access token.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -55,8 +55,8 @@ pub struct AccessToken {
 impl AccessToken {
     /// Reads the answer to a [`TokenRequest`].
     pub fn in_answer(answer: &[u8], subject_claim: &str, now: WallTime) -> Result<AccessToken, &'static str> {
-        let answer: Value = serde_json::from_slice(answer).map_err(|_| "its answer is not JSON")?;
-        let text = answer["access_token"].as_str().ok_or("its answer has no access_token")?;
+        let answer: Value = serde_json::from_slice(answer).map_err(|_| "its response is not JSON")?;
+        let text = answer["access_token"].as_str().ok_or("its response has no access_token")?;
         AccessToken::new(text, answer["expires_in"].as_i64(), subject_claim, now)
     }
 
@@ -98,7 +98,7 @@ impl UnsecuredClaims {
             let value = match (kind, characters.next()) {
                 ("unsecuredLoginString", _) => value.as_str().into(),
                 ("unsecuredLoginNumber", _) => {
-                    value.parse::<f64>().map_err(|_| format!("{option} is no number"))?.into()
+                    value.parse::<f64>().map_err(|_| format!("{option} is not a number"))?.into()
                 }
                 // The first character separates the elements.
                 ("unsecuredLoginList", Some(separator)) => characters.as_str().split(separator).collect(),
@@ -111,7 +111,7 @@ impl UnsecuredClaims {
         let subject =
             subject.ok_or_else(|| format!("the login module lacks unsecuredLoginStringClaim_{subject_claim}"))?;
         let lifetime = options.get("unsecuredLoginLifetimeSeconds").map_or(Ok(3600), |seconds| seconds.parse());
-        let lifetime_seconds = lifetime.map_err(|_| "unsecuredLoginLifetimeSeconds is no whole number")?;
+        let lifetime_seconds = lifetime.map_err(|_| "unsecuredLoginLifetimeSeconds is not an integer")?;
         Ok(UnsecuredClaims { claims, subject, lifetime_seconds })
     }
 

@@ -66,7 +66,7 @@ impl KeySet {
     pub fn read(json: &[u8]) -> Result<KeySet, &'static str> {
         let document: Value = serde_json::from_slice(json).map_err(|_| "it is not JSON")?;
         let listed = document["keys"].as_array().ok_or(match document.get("jwks_uri") {
-            Some(_) => "it describes the provider: use the address in its field jwks_uri",
+            Some(_) => "it is an OIDC discovery document, not a JWKS: use the URL in its field jwks_uri",
             None => "it has no list of keys",
         })?;
         let keys: Vec<Key> = listed.iter().filter_map(Key::read).collect();

@@ -43,7 +43,7 @@ fn invalid(reason: impl Into<String>) -> BadToken {
 impl TokenRules {
     /// The reasons quote claims only after the signature has been checked.
     pub(crate) fn check(&self, token: &str, keys: &KeySet, now: WallTime) -> Result<Identity, BadToken> {
-        let jwt = Jwt::read(token).ok_or_else(|| invalid("the token is no JWT"))?;
+        let jwt = Jwt::read(token).ok_or_else(|| invalid("the token is not a JWT"))?;
         if jwt.header.contains_key("crit") {
             return Err(invalid("the token has critical extensions"));
         }
@@ -51,11 +51,11 @@ impl TokenRules {
         match self.trust {
             Trust::Signed { .. } => check_signature(&jwt, algorithm, keys)?,
             Trust::Unsecured { .. } if algorithm == "none" && jwt.signature.is_empty() => {}
-            Trust::Unsecured { .. } => return Err(invalid("the token is signed, and the listener has no keys")),
+            Trust::Unsecured { .. } => return Err(invalid("the token is signed, but the listener has no JWKS")),
         }
         let claim = &self.subject_claim;
         let name =
-            jwt.text(claim).ok_or_else(|| invalid(format!("the token has no user's name in its claim {claim}")))?;
+            jwt.text(claim).ok_or_else(|| invalid(format!("the token has no user name in its claim {claim}")))?;
         let expires = self.check_purpose(&jwt).and_then(|()| self.check_times(&jwt, now));
         let expires = expires.map_err(|bad| BadToken { refusal: bad.refusal.of(name), ..bad })?;
         Ok(Identity { expires: Some(expires), ..Identity::user(name) })
@@ -89,7 +89,7 @@ impl TokenRules {
     /// Returns when the session ends.
     fn check_times(&self, jwt: &Jwt<'_>, now: WallTime) -> Result<WallTime, BadToken> {
         let skew = i64::try_from(self.clock_skew.as_millis()).unwrap_or(i64::MAX);
-        let expires = jwt.time("exp").ok_or_else(|| invalid("the token has no time of expiry"))?;
+        let expires = jwt.time("exp").ok_or_else(|| invalid("the token has no expiry time"))?;
         let tolerated_until = WallTime(expires.0.saturating_add(skew));
         if tolerated_until <= now {
             return Err(invalid(format!("the token expired {} s ago", now.0.saturating_sub(expires.0) / 1000)));
@@ -106,9 +106,11 @@ fn check_signature(jwt: &Jwt<'_>, algorithm: &str, keys: &KeySet) -> Result<(), 
     keys.verify(algorithm, key_id, jwt.signed.as_bytes(), &jwt.signature).map_err(|why| match why {
         Unverified::Algorithm if algorithm == "none" => invalid("the token is not signed"),
         Unverified::Algorithm => invalid("the token is not signed with RSA, ES256, ES384 or EdDSA"),
-        Unverified::NoKey => BadToken { is_key_unknown: true, ..invalid("the provider's keys lack that of the token") },
+        Unverified::NoKey => {
+            BadToken { is_key_unknown: true, ..invalid("the token's signing key is not in the provider's JWKS") }
+        }
         Unverified::Signature => {
-            BadToken { is_key_unknown: key_id.is_none(), ..invalid("the token's signature is wrong") }
+            BadToken { is_key_unknown: key_id.is_none(), ..invalid("the token's signature is invalid") }
         }
     })
 }

@@ -1,4 +1,4 @@
-//! Reads SCRAM's messages: attributes `k=value` with commas between them, in a fixed order.
+//! Parses SCRAM messages: comma-separated `k=value` attributes in a fixed order.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

@@ -89,7 +89,7 @@ impl ScramUsers {
         let last = ClientFinal::read(message).ok_or_else(|| refused("the last SCRAM message is malformed"))?;
         // librdkafka before 2.6.1 puts its own nonce before the whole one.
         if !last.nonce.ends_with(&challenge.nonce) {
-            return Err(refused("the last SCRAM message has the nonce of another login"));
+            return Err(refused("the last SCRAM message has the nonce of another exchange"));
         }
         let of_password = |password: &str| {
             scram_credential(mechanism, &self.salted.get(mechanism, password, salt, iterations), salt, iterations)
@@ -114,9 +114,9 @@ impl ScramUsers {
             // Takes as long as for a name that exists.
             std::hint::black_box(is_proved(salt));
             return Err(refused(match (challenge.is_token, credentials) {
-                (_, None) => "not this node's own login, and other users are not known yet",
+                (_, None) => "only this node's own credentials are accepted until SCRAM users are loaded",
                 (true, _) => "no such delegation token",
-                (false, _) => "no such user has a password for this mechanism",
+                (false, _) => "the user has no SCRAM credential for this mechanism",
             }));
         };
         let proved = accepted.iter().find(|credential| is_proved(&credential.stored_key));

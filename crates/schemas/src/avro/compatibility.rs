@@ -1,4 +1,4 @@
-//! Avro's rules of resolution.
+//! Avro schema resolution.
 //!
 //! Each pair of a reader's and a writer's type that can meet is examined once. A pair is readable
 //! unless it breaks a rule itself or depends on a pair that does, so a cycle without a broken rule

@@ -1,4 +1,4 @@
-//! An error that learns its path while it is returned, so that success allocates nothing.
+//! An error that collects its path as it propagates, so that success allocates nothing.
 
 use std::fmt::Display;
 

@@ -1,4 +1,6 @@
-//! Avro, with the behaviour of Apache Avro 1.12 for Java.
+//! Avro, with the behaviour of Apache Avro 1.12 for Java. The `apache-avro` crate is not used,
+//! because schema text and compatibility results must match Java's, with which the tests compare
+//! them.
 //!
 //! `model` has the types. `parse` and `print` turn a schema's text into them and back,
 //! `compatibility` compares two schemas, and `read` and `write` handle payloads.

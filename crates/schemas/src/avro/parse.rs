@@ -241,7 +241,7 @@ fn enumeration(json: &Json) -> Result<Enum, Fault> {
 fn size(json: &Json) -> Result<usize, Fault> {
     let size = if let Json::Number(digits) = required(json, "size")? { digits.parse::<i32>().ok() } else { None };
     size.and_then(|size| usize::try_from(size).ok())
-        .ok_or_else(|| Fault::new(format!("\"size\" must be a whole number from 0 to {}", i32::MAX)))
+        .ok_or_else(|| Fault::new(format!("\"size\" must be an integer from 0 to {}", i32::MAX)))
 }
 
 fn positions<'a>(names: impl Iterator<Item = &'a str>, owner_has: &str) -> Result<Positions, Fault> {

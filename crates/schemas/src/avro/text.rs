@@ -1,4 +1,4 @@
-//! Java's habits in the JSON of a schema: comments, and the spelling of numbers.
+//! Java's JSON conventions for schemas: comments and number formatting.
 
 use std::borrow::Cow;
 

@@ -1,6 +1,6 @@
 //! Protobuf: proto2 and proto3, as text or as a `FileDescriptorProto` in base64.
 //!
-//! `source` reads one file; `scan` and `check` refuse what would overwhelm the libraries. `link`
+//! `source` reads one file; `scan` and `check` reject what would overwhelm the libraries. `link`
 //! joins the file with its imports, and `print` writes it again. `types` is the model on which
 //! `compatibility` and the codec (`validate`, `decode`, `encode`) work. The codec is our own
 //! because that of `prost-reflect` orders maps at random and follows `Any` to any depth.

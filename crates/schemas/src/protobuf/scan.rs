@@ -17,7 +17,7 @@ pub fn without_comments(text: &str) -> Result<String, (usize, String)> {
         let (length, is_comment) = if is_line_comment {
             (rest.find('\n').unwrap_or(rest.len()), true)
         } else if let Some(comment) = rest.strip_prefix("/*") {
-            (comment.find("*/").ok_or((offset, "this comment has no end".to_owned()))? + 4, true)
+            (comment.find("*/").ok_or((offset, "unterminated comment".to_owned()))? + 4, true)
         } else {
             (token_length(rest, first), false)
         };

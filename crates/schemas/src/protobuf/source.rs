@@ -69,9 +69,8 @@ impl Source {
         if is_base64(text) {
             let descriptor = from_base64(&text.split_ascii_whitespace().collect::<String>())
                 .ok_or("the schema is neither Protobuf's text nor base64")?;
-            return Source::from_descriptor(&descriptor, declarations).map_err(|why| {
-                format!("the schema is not Protobuf's text, and is refused as a descriptor in base64: {why}")
-            });
+            return Source::from_descriptor(&descriptor, declarations)
+                .map_err(|why| format!("the schema is neither Protobuf source nor a valid base64 descriptor: {why}"));
         }
         let plain = scan::without_comments(text).map_err(|(offset, why)| at_offset(text, offset, &why))?;
         let parsed = protox::file::File::from_source("", &plain).map_err(|error| syntax_error(&plain, &error))?;

@@ -1,4 +1,4 @@
-//! What is stored of a schema.
+//! The stored form of a schema.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};

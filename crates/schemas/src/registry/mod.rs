@@ -1,6 +1,6 @@
-//! The schema registry: its state, the records of `_schemas` that add up to it, and Confluent's
-//! REST API. It has the replayed shape: [`decide`] turns a request into records on the leader, and
-//! [`Registry::replay`] applies them on every broker.
+//! The schema registry: its state, the records of `_schemas` from which the state is built, and
+//! Confluent's REST API. It is a replicated state machine: [`decide`] turns a request into records
+//! on the leader, and [`Registry::replay`] applies them on every broker.
 //!
 //! Reading order: `subject` and `content` (what is stored), `record` (how), `state`, `settings`,
 //! `parsing`, `level`, then `api`. [`wire`] is for code that handles Kafka's records.

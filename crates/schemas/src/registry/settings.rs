@@ -1,5 +1,5 @@
-//! Configs and modes. A subject takes what it does not set from its context, and then from the
-//! context `.__GLOBAL`. `/config` and `/mode` are those of the default context.
+//! Configs and modes. A subject inherits unset values from its context, and then from the context
+//! `.__GLOBAL`. `/config` and `/mode` are those of the default context.
 
 use serde_json::Value;
 

@@ -1,4 +1,4 @@
-//! The state that the records of `_schemas` add up to.
+//! The registry state, built by replaying `_schemas`.
 
 use std::sync::{Arc, Weak};
 

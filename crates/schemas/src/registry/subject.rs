@@ -1,4 +1,4 @@
-//! Names of subjects, and the contexts that they lie in.
+//! Subject names and their contexts.
 
 use std::cmp::Ordering;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! How a record names the schema of its key or value, and under which subject that schema belongs.
+//! The wire format of schema IDs in records, and the subjects to which their schemas belong.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -41,7 +41,7 @@ impl fmt::Display for SchemaId {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Unframed {
-    #[error("it does not begin with byte 0 and a schema's id of 4 bytes, and no header names its schema")]
+    #[error("it does not begin with byte 0 and a 4-byte schema ID, and no header names its schema")]
     NoPrefix,
     #[error("the header that names its schema holds neither byte 1 and a GUID, nor byte 0 and an id")]
     BadHeader,

@@ -100,7 +100,7 @@ async fn a_closed_node_serves_those_whom_it_knows_and_tells_the_others_why_not()
     connect(&node, "CONTROLLER", certified).await.unwrap().describe_quorum().await.unwrap();
     for (listener, security, why) in [
         ("CLIENTS", Security::Plaintext, "plaintext on a TLS port"),
-        ("CLIENTS", security(&ours, None, None), "needs a login: set security.protocol=SASL_SSL"),
+        ("CLIENTS", security(&ours, None, None), "requires authentication: set security.protocol=SASL_SSL"),
         ("CONTROLLER", Security::Plaintext, "plaintext on a TLS port"),
         ("CONTROLLER", security(&ours, None, None), "certificate"),
     ] {

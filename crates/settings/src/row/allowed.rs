@@ -6,20 +6,19 @@ use super::kind::ConfigKind;
 const LARGEST_SHOWN_BOUND: i64 = i64::MAX / 2;
 
 impl ConfigKind {
-    /// Describes the allowed values, for error messages about files and for
-    /// `docs/configuration.md`.
+    /// Describes the allowed values, for error messages.
     pub fn allowed(self) -> String {
         match self {
             ConfigKind::Boolean => "true or false".to_owned(),
             ConfigKind::Short { min, max } | ConfigKind::Int { min, max } | ConfigKind::Long { min, max } => {
-                between("a whole number", min, min < -LARGEST_SHOWN_BOUND, max, max > LARGEST_SHOWN_BOUND)
+                between("an integer", min, min < -LARGEST_SHOWN_BOUND, max, max > LARGEST_SHOWN_BOUND)
             }
-            ConfigKind::IntOr { min, max, or } => format!("a whole number from {min} to {max}, or {or}"),
+            ConfigKind::IntOr { min, max, or } => format!("an integer from {min} to {max}, or {or}"),
             ConfigKind::Double { min, max } => between("a number", min, min == f64::MIN, max, max == f64::MAX),
             ConfigKind::Text | ConfigKind::Password => "any text".to_owned(),
-            ConfigKind::Class => "the name of a class".to_owned(),
+            ConfigKind::Class => "a class name".to_owned(),
             ConfigKind::OneOf(words) | ConfigKind::OneOfAnyCase(words) => format!("one of {}", words.join(", ")),
-            ConfigKind::List => "a list with commas between its entries".to_owned(),
+            ConfigKind::List => "a comma-separated list".to_owned(),
             ConfigKind::ListOf(words) => format!("a list of {}", words.join(", ")),
             ConfigKind::HostLimits => "a list of host:count".to_owned(),
             ConfigKind::ThrottledReplicas => "* or a list of partition:broker".to_owned(),
@@ -44,10 +43,10 @@ mod tests {
     fn allowed_values_are_described_in_words() {
         for (kind, allowed) in [
             (Boolean, "true or false"),
-            (Int { min: 1, max: i32::MAX as i64 }, "a whole number from 1 to 2147483647"),
-            (Long { min: 1, max: i64::MAX }, "a whole number, 1 or more"),
-            (Long { min: i64::MIN, max: i64::MAX }, "a whole number"),
-            (IntOr { min: 1, max: 9, or: -1 }, "a whole number from 1 to 9, or -1"),
+            (Int { min: 1, max: i32::MAX as i64 }, "an integer from 1 to 2147483647"),
+            (Long { min: 1, max: i64::MAX }, "an integer, 1 or more"),
+            (Long { min: i64::MIN, max: i64::MAX }, "an integer"),
+            (IntOr { min: 1, max: 9, or: -1 }, "an integer from 1 to 9, or -1"),
             (Double { min: 0.0, max: 1.0 }, "a number from 0 to 1"),
             (OneOf(&["a", "b"]), "one of a, b"),
             (ListOf(&["a", "b"]), "a list of a, b"),

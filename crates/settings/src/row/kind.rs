@@ -14,21 +14,19 @@ pub enum InvalidConfig {
     #[error("Cannot update these configs dynamically: [{0}]")]
     NotDynamic(String),
     /// Keys and certificates change while brokers run, but only those of a single listener.
-    #[error("{0} can only be changed per listener while brokers run, as listener.name.NAME.{0}")]
+    #[error("{0} can only be updated dynamically per listener, as listener.name.NAME.{0}")]
     OnlyPerListener(String),
     #[error("Cannot update these configs at default cluster level, broker id must be specified: [{0}]")]
     OnlyPerBroker(String),
     /// Kafka can alter this setting while brokers run, but this version cannot yet.
-    #[error("{0} cannot change while brokers run in this version yet: set it in server.properties and restart")]
+    #[error("{0} cannot be updated dynamically in this version: set it in server.properties and restart")]
     NotDynamicYet(String),
     #[error("{0} has no effect in this version yet")]
     NoEffectYet(String),
-    #[error("{name} promises a protection that this version does not give: {consequence}")]
+    #[error("{name} is not supported and is unsafe to ignore: {consequence}")]
     MissingProtection { name: String, consequence: &'static str },
     /// Resolving it would let everybody who may alter settings read the node's files.
-    #[error(
-        "{0} has a placeholder, and those are resolved only in the settings that a node starts with: give the value itself"
-    )]
+    #[error("{0} has a placeholder, but placeholders are not resolved in dynamic settings: use the literal value")]
     Placeholder(String),
     /// All brokers must have the same value.
     #[error("{0} cannot be set for a single broker: alter the cluster-wide default (empty broker name) instead")]

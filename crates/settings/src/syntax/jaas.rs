@@ -1,6 +1,6 @@
-//! Java's syntax for logins, as in `sasl.jaas.config`:
-//! `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret";`
-//! A JAAS file has such modules in sections: `KafkaServer { … };`.
+//! Parser for JAAS configuration, as in `sasl.jaas.config`:
+//! `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin"
+//! password="secret";` A JAAS file has such modules in sections: `KafkaServer { … };`.
 //!
 //! Errors never quote the text, because it contains passwords.
 
@@ -93,7 +93,7 @@ fn tokens(mut text: &str) -> Result<(Vec<Token>, bool), &'static str> {
         let Some(first) = text.chars().next() else { return Ok((tokens, has_line_comment)) };
         let is_value = tokens.last() == Some(&Token::Sign('='));
         text = if let Some(comment) = text.strip_prefix("/*").filter(|_| !is_value) {
-            comment.split_once("*/").ok_or("a comment has no end")?.1
+            comment.split_once("*/").ok_or("unterminated comment")?.1
         } else if text.starts_with("//") && !is_value {
             has_line_comment = true;
             text.split_once(['\n', '\r']).map_or("", |(_, rest)| rest)
@@ -128,7 +128,7 @@ fn quoted(text: &str, quote: char) -> Result<(String, usize), &'static str> {
         is_escaped = !is_escaped && c == '\\';
         ends
     });
-    let end = end.filter(|end| text[*end..].starts_with(quote)).ok_or("a text in quotes has no end on its line")?;
+    let end = end.filter(|end| text[*end..].starts_with(quote)).ok_or("unterminated quoted string")?;
     let (mut characters, mut plain) = (text[..end].chars().peekable(), String::new());
     while let Some(character) = characters.next() {
         plain.extend(if character == '\\' { escaped(&mut characters) } else { Some(character) });
@@ -198,9 +198,9 @@ mod tests {
             ("A", "required"),
             ("A username=a", "required"),
             ("A required username", "value"),
-            ("A required password=\"secret", "no end"),
-            ("A required password=\"secret\n user_a=\"b\";", "no end"),
-            ("A required /* user_a=b;", "no end"),
+            ("A required password=\"secret", "unterminated"),
+            ("A required password=\"secret\n user_a=\"b\";", "unterminated"),
+            ("A required /* user_a=b;", "unterminated"),
             ("A required user_a=b // and Bob: user_bob=c;", "lacks its ;"),
         ] {
             assert!(parse(text).unwrap_err().contains(word), "{text}");

@@ -1,13 +1,15 @@
-//! The settings of subscriptions to clients' metrics (KIP-714), ordered by name.
+//! Client metrics subscription settings (KIP-714), ordered by name.
 
 use super::*;
 
 settings! {
     OfSubscription:
     INTERVAL_MS: i32 = "interval.ms", int_to(100, 3_600_000), "300000", Running, Live;
-        "Time between two reports of a client."
+        "Interval at which a client pushes its metrics."
     MATCH: List = "match", LIST, "", Running, Live;
-        "Which clients report: regular expressions that all have to match, like client_id=app-.*,client_software_name=librdkafka. Empty for all."
+        "Selects the clients that push metrics: regular expressions that must all match, such as \
+         client_id=app-.*,client_software_name=librdkafka. Empty selects all clients."
     METRICS: List = "metrics", LIST, "", Running, Live;
-        "How the names of the wanted metrics begin, like org.apache.kafka.consumer. or * for all. Empty for none."
+        "Name prefixes of the requested client metrics, such as org.apache.kafka.consumer., or * for all. Empty \
+         requests none."
 }

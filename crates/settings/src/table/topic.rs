@@ -18,78 +18,78 @@ settings! {
     OfTopic:
     CLEANUP_POLICY: CleanupPolicy = "cleanup.policy", list_of(&["compact", "delete"]), "delete", Running, Live,
         &[same(node::LOG_CLEANUP_POLICY)];
-        "What becomes of old records: delete removes whole segments by age and size, compact keeps the newest record \
-         of each key. Both may stand together; with neither everything is kept."
+        "How old records are removed: delete removes segments by age and size; compact retains the latest record per \
+         key. The two can be combined. An empty list retains everything."
     COMPRESSION_GZIP_LEVEL: i32 = "compression.gzip.level", int_or(1, 9, -1), "-1", Running, Live,
         &[same(node::COMPRESSION_GZIP_LEVEL)];
-        "Level of gzip, where compression.type is gzip; -1 is the codec's default."
+        "Compression level if compression.type is gzip; -1 is the codec's default."
     COMPRESSION_LZ4_LEVEL: i32 = "compression.lz4.level", int_to(1, 17), "9", Running, Live,
         &[same(node::COMPRESSION_LZ4_LEVEL)];
-        "Level of lz4, where compression.type is lz4."
+        "Compression level if compression.type is lz4."
     COMPRESSION_TYPE: String = "compression.type", CODEC, "producer", Running, Live, &[same(node::COMPRESSION_TYPE)];
-        "Codec in which records are stored; producer keeps what the producer chose."
+        "Compression codec of stored records. The value producer retains the producer's codec."
     COMPRESSION_ZSTD_LEVEL: i32 = "compression.zstd.level", int_to(-131_072, 22), "3", Running, Live,
         &[same(node::COMPRESSION_ZSTD_LEVEL)];
-        "Level of zstd, where compression.type is zstd."
+        "Compression level if compression.type is zstd."
     CONFLUENT_KEY_SCHEMA_VALIDATION: bool = "confluent.key.schema.validation", BOOLEAN, "false", Running, Live WhereSet;
-        "Refuses records whose key names no schema that is registered under the right subject. Null keys pass."
+        "Rejects records whose key has no schema ID registered under the expected subject. Null keys are accepted."
     CONFLUENT_KEY_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "confluent.key.subject.name.strategy", STRATEGY,
         "io.confluent.kafka.serializers.subject.TopicNameStrategy", Running, Live WhereSet;
-        "The subject for the schemas of keys: TOPIC-key, the record's full name, or TOPIC-NAME."
+        "Subject name strategy for key schemas: TOPIC-key, the record's full name, or TOPIC-NAME."
     CONFLUENT_VALUE_SCHEMA_VALIDATION: bool = "confluent.value.schema.validation",
         BOOLEAN, "false", Running, Live WhereSet;
-        "Refuses records whose value names no schema that is registered under the right subject. Null values pass."
+        "Rejects records whose value has no schema ID registered under the expected subject. Null values are accepted."
     CONFLUENT_VALUE_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "confluent.value.subject.name.strategy", STRATEGY,
         "io.confluent.kafka.serializers.subject.TopicNameStrategy", Running, Live WhereSet;
-        "The subject for the schemas of values: TOPIC-value, the record's full name, or TOPIC-NAME."
+        "Subject name strategy for value schemas: TOPIC-value, the record's full name, or TOPIC-NAME."
     DELETE_RETENTION_MS: i64 = "delete.retention.ms", long(0), "86400000", Running, Live,
         &[same(node::LOG_CLEANER_DELETE_RETENTION_MS)];
-        "How long a compacted topic keeps the markers of deleted keys, so that consumers see them."
+        "How long a compacted topic retains tombstones."
     DURABILITY: Durability = "durability", one_of(&["flushed", "written"]), "flushed", Running, Live,
         &[same(node::LOG_DURABILITY)];
-        "What an acknowledgement with acks=all promises: flushed, on the disk of every in-sync replica; written, in \
-         their memory."
+        "Durability of writes with acks=all: flushed (on disk, as after fsync) or written (in the page cache) on \
+         every in-sync replica."
     ERRORS_DEADLETTERQUEUE_GROUP_ENABLE: bool = "errors.deadletterqueue.group.enable", BOOLEAN, "false", Running, Live;
-        "Lets share groups write the records that they give up to this topic."
+        "Allows share groups to use this topic as a dead-letter queue."
     FILE_DELETE_DELAY_MS: i64 = "file.delete.delay.ms", long(0), "60000", Running, Live,
         &[same(node::LOG_SEGMENT_DELETE_DELAY_MS)];
         "How long the files of a deleted segment stay on the disk."
     FLUSH_MESSAGES: i64 = "flush.messages", long(1), "9223372036854775807", Running, Live,
         &[same(node::LOG_FLUSH_INTERVAL_MESSAGES)];
-        "Records after which the log is flushed to the disk."
+        "Number of records after which the log is flushed to disk (fsync)."
     FLUSH_MS: i64 = "flush.ms", long(0), "9223372036854775807", Running, Live,
         &[same(node::LOG_FLUSH_INTERVAL_MS), same(node::LOG_FLUSH_SCHEDULER_INTERVAL_MS)];
-        "Time after which the log is flushed to the disk."
+        "Time after which the log is flushed to disk (fsync)."
     FOLLOWER_REPLICATION_THROTTLED_REPLICAS: ThrottledReplicas = "follower.replication.throttled.replicas",
         THROTTLED_REPLICAS, "", Running, Live;
-        "Replicas that take in no more than follower.replication.throttled.rate while they are not in sync, as \
+        "Replicas to which follower.replication.throttled.rate applies while they are out of sync, as \
          partition:broker, or * for all."
     INDEX_INTERVAL_BYTES: i32 = "index.interval.bytes", int(0), "4096", Running, Live,
         &[same(node::LOG_INDEX_INTERVAL_BYTES)];
         "Bytes of records between two entries of the offset index."
     INTERNAL_SEGMENT_BYTES: i32 = "internal.segment.bytes", INT, none, Running, Live WhereSet;
-        "Size of a segment in place of segment.bytes; for tests."
+        "Overrides segment.bytes; for tests."
     LEADER_REPLICATION_THROTTLED_REPLICAS: ThrottledReplicas = "leader.replication.throttled.replicas",
         THROTTLED_REPLICAS, "", Running, Live;
-        "Replicas whose leaders send them no more than leader.replication.throttled.rate while they are not in sync, \
-         as partition:broker, or * for all."
+        "Replicas to which leader.replication.throttled.rate applies during catch-up replication, as \
+         partition:broker, or * for all."
     LOCAL_RETENTION_BYTES: i64 = "local.retention.bytes", long(-2), "-2", Running, Live,
         &[same(node::LOG_LOCAL_RETENTION_BYTES)];
-        "Size of a partition that stays on brokers with tiered storage; -2 takes retention.bytes."
+        "Bytes per partition retained on local disk with tiered storage; -2 uses retention.bytes."
     LOCAL_RETENTION_MS: i64 = "local.retention.ms", long(-2), "-2", Running, Live,
         &[same(node::LOG_LOCAL_RETENTION_MS)];
-        "How long records stay on brokers with tiered storage; -2 takes retention.ms."
+        "Retention time on local disk with tiered storage; -2 uses retention.ms."
     MAX_COMPACTION_LAG_MS: i64 = "max.compaction.lag.ms", long(1), "9223372036854775807", Running, Live,
         &[same(node::LOG_CLEANER_MAX_COMPACTION_LAG_MS)];
         "How long a record may stay uncompacted."
     MAX_DECOMPRESSED_MESSAGE_BYTES: i32 = "max.decompressed.message.bytes", int(0), "2147483639", Running, Live,
         &[same(node::MAX_DECOMPRESSED_MESSAGE_BYTES)];
-        "Largest record in a compressed batch."
+        "Maximum decompressed size of a record in a compressed batch."
     MAX_MESSAGE_BYTES: i32 = "max.message.bytes", int(0), "1048588", Running, Live, &[same(node::MESSAGE_MAX_BYTES)];
-        "Largest batch of records that is taken."
+        "Maximum size of a record batch."
     MESSAGE_DOWNCONVERSION_ENABLE: bool = "message.downconversion.enable", BOOLEAN, "true", Running, Live,
         &[same(node::LOG_MESSAGE_DOWNCONVERSION_ENABLE)];
-        "Whether old consumers get records in the format that they know."
+        "Whether records are down-converted for consumers that need an older message format."
     MESSAGE_TIMESTAMP_AFTER_MAX_MS: i64 = "message.timestamp.after.max.ms", long(0), "3600000", Running, Live,
         &[same(node::LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS)];
         "How far a record's timestamp may be ahead of the broker's clock."
@@ -98,62 +98,64 @@ settings! {
         "How far a record's timestamp may be behind the broker's clock."
     MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS: i64 = "message.timestamp.difference.max.ms",
         long(0), "9223372036854775807", Running, Live, &[same(node::LOG_MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS)];
-        "Older setting for both bounds of timestamps. Counts where those have their defaults."
+        "Legacy fallback for message.timestamp.before.max.ms and message.timestamp.after.max.ms, used while they \
+         have their defaults."
     MESSAGE_TIMESTAMP_TYPE: TimestampType = "message.timestamp.type",
         one_of(&["CreateTime", "LogAppendTime"]), "CreateTime", Running, Live,
         &[same(node::LOG_MESSAGE_TIMESTAMP_TYPE)];
-        "Whose time records get: CreateTime, the producer's; LogAppendTime, the broker's."
+        "Source of record timestamps: CreateTime (the producer) or LogAppendTime (the broker)."
     MIN_CLEANABLE_DIRTY_RATIO: f64 = "min.cleanable.dirty.ratio", double(0.0, 1.0), "0.5", Running, Live,
         &[same(node::LOG_CLEANER_MIN_CLEANABLE_RATIO)];
-        "Part of a log that must be uncompacted before it is compacted again."
+        "Fraction of a log that must be uncompacted before it is compacted again."
     MIN_COMPACTION_LAG_MS: i64 = "min.compaction.lag.ms", long(0), "0", Running, Live,
         &[same(node::LOG_CLEANER_MIN_COMPACTION_LAG_MS)];
-        "How long a record stays uncompacted at least."
+        "Minimum age of a record before it can be compacted."
     MIN_INSYNC_REPLICAS: i32 = "min.insync.replicas", int(1), "1", Running, Live, &[same(node::MIN_INSYNC_REPLICAS)];
-        "In-sync replicas that a partition needs for writes with acks=all, at most as many as it has replicas."
+        "Minimum ISR size for writes with acks=all, capped at the replication factor."
     PREALLOCATE: bool = "preallocate", BOOLEAN, "false", Running, Live, &[same(node::LOG_PREALLOCATE)];
-        "Reserves the room of a new segment on the disk at once."
+        "Preallocates disk space for each new segment."
     REDPANDA_KEY_SCHEMA_ID_VALIDATION: bool = "redpanda.key.schema.id.validation",
         BOOLEAN, none, Running, Live WhereSet;
-        "Another name of confluent.key.schema.validation."
+        "Alias for confluent.key.schema.validation."
     REDPANDA_KEY_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "redpanda.key.subject.name.strategy",
         STRATEGY, none, Running, Live WhereSet;
-        "Another name of confluent.key.subject.name.strategy."
+        "Alias for confluent.key.subject.name.strategy."
     REDPANDA_VALUE_SCHEMA_ID_VALIDATION: bool = "redpanda.value.schema.id.validation",
         BOOLEAN, none, Running, Live WhereSet;
-        "Another name of confluent.value.schema.validation."
+        "Alias for confluent.value.schema.validation."
     REDPANDA_VALUE_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "redpanda.value.subject.name.strategy",
         STRATEGY, none, Running, Live WhereSet;
-        "Another name of confluent.value.subject.name.strategy."
+        "Alias for confluent.value.subject.name.strategy."
     REMOTE_COPY_LAG_BYTES: i64 = "remote.copy.lag.bytes", long(-1), "-1", Running, Live;
         "Bytes that stay on brokers before they are copied to remote storage."
     REMOTE_COPY_LAG_MS: i64 = "remote.copy.lag.ms", long(-1), "0", Running, Live;
         "How long records stay on brokers before they are copied to remote storage."
     REMOTE_LOG_COPY_DISABLE: bool = "remote.log.copy.disable", BOOLEAN, "false", Running, Live;
-        "Stops copying to the bucket. What is there stays readable, and expires."
+        "Stops uploads to object storage. Uploaded records remain readable until they expire."
     REMOTE_LOG_DELETE_ON_DISABLE: bool = "remote.log.delete.on.disable", BOOLEAN, "false", Running, Live;
-        "Allows switching remote.storage.enable off, which deletes the records that only the bucket has."
+        "Allows disabling remote.storage.enable, which deletes the records that exist only in object storage."
     REMOTE_STORAGE_ENABLE: bool = "remote.storage.enable", BOOLEAN, "false", Running, Live;
-        "Moves old segments to the bucket. It needs remote.log.storage.system.enable, and is not for compacted topics."
+        "Enables tiered storage, which moves old segments to object storage. Requires \
+         remote.log.storage.system.enable. Not supported for compacted topics."
     RETENTION_BYTES: i64 = "retention.bytes", long(-1), "-1", Running, Live, &[same(node::LOG_RETENTION_BYTES)];
         "Size of a partition above which its oldest segments are deleted; -1 for no limit."
     RETENTION_MS: i64 = "retention.ms", long(-1), "604800000", Running, Live,
         &[same(node::LOG_RETENTION_MS), scaled(node::LOG_RETENTION_MINUTES, 60_000), scaled(node::LOG_RETENTION_HOURS, HOUR_MS)];
-        "Age from which on segments are deleted; -1 for never."
+        "Age after which segments are deleted; -1 for no limit."
     SCHEMA_VALIDATION_PAYLOAD: bool = "schema.validation.payload", BOOLEAN, "false", Running, Live WhereSet;
-        "Also decodes the keys and values whose schemas are validated, and refuses those that do not fit."
+        "Extends schema validation to payloads: rejects keys and values that do not match their schema."
     SEGMENT_BYTES: i32 = "segment.bytes", int(1_048_576), "1073741824", Running, Live, &[same(node::LOG_SEGMENT_BYTES)];
-        "Size of a segment of the log."
+        "Size at which the log rolls a new segment."
     SEGMENT_INDEX_BYTES: i32 = "segment.index.bytes", int(4), "10485760", Running, Live,
         &[same(node::LOG_INDEX_SIZE_MAX_BYTES)];
-        "Largest index of a segment."
+        "Maximum size of a segment's index."
     SEGMENT_JITTER_MS: i64 = "segment.jitter.ms", long(0), "0", Running, Live,
         &[same(node::LOG_ROLL_JITTER_MS), scaled(node::LOG_ROLL_JITTER_HOURS, HOUR_MS)];
-        "Random time by which segments are begun earlier than segment.ms, so that not all are begun together."
+        "Maximum random jitter subtracted from segment.ms, so that partitions do not roll simultaneously."
     SEGMENT_MS: i64 = "segment.ms", long(1), "604800000", Running, Live,
         &[same(node::LOG_ROLL_MS), scaled(node::LOG_ROLL_HOURS, HOUR_MS)];
-        "Time after which a new segment is begun even if the last is not full."
+        "Time after which the log rolls a new segment, even if the active segment is not full."
     UNCLEAN_LEADER_ELECTION_ENABLE: bool = "unclean.leader.election.enable", BOOLEAN, "false", Running, Live,
         &[same(node::UNCLEAN_LEADER_ELECTION_ENABLE)];
-        "Whether a replica that lacks acknowledged records may lead when no other is left. Such records are lost then."
+        "Whether an out-of-sync replica may become leader as a last resort, which can lose acknowledged records."
 }

@@ -1,4 +1,4 @@
-//! Values that are chosen from a few words.
+//! Enumerated setting values.
 
 use super::{Shape, Value};
 use crate::syntax::elements;

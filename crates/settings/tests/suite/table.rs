@@ -121,8 +121,7 @@ fn only_some_broker_settings_can_be_altered_while_brokers_run() {
             "min.insync.replicas cannot be set for a single broker: alter the cluster-wide default (empty broker name) instead"
         )
     );
-    let at_start =
-        "listeners cannot change while brokers run in this version yet: set it in server.properties and restart";
+    let at_start = "listeners cannot be updated dynamically in this version: set it in server.properties and restart";
     assert_eq!(refused("listeners", "PLAINTEXT://:1", Broker).as_deref(), Some(at_start));
     assert_eq!(refused("max.connections", "5", Broker), None);
     let limits = |value| refused("max.connections.per.ip.overrides", value, Broker);
@@ -165,8 +164,8 @@ fn protection_and_placeholders_cannot_be_set_while_brokers_run_but_limits_of_lis
         let checked = DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster);
         checked.err().map(|error| error.to_string()).unwrap_or_default()
     };
-    assert!(refusal("principal.builder.class", "com.example.Strict").contains("promises a protection"));
-    assert!(refusal("super.users", "User:admin").contains("dynamically"));
+    assert!(refusal("principal.builder.class", "com.example.Strict").contains("is unsafe to ignore"));
+    assert!(refusal("super.users", "User:admin").contains("these configs dynamically"));
     assert!(refusal("ssl.provider", "${file:/secrets:key}").contains("placeholder"));
     assert!(refusal("listener.name.outside.max.connections", "-1").contains("at least 0"));
     for (key, value) in

@@ -83,7 +83,7 @@ fn obstacles_name_their_remedies() {
         (feature("metadata.version", 34), "after 4.4"),
         (feature("metadata.version", 3), "before Kafka 3.3"),
         (feature("transaction.version", 3), "transaction.version=3 is not supported"),
-        (config(4, "", "log.retention.ms", "${env:RETENTION}"), "give the value itself"),
+        (config(4, "", "log.retention.ms", "${env:RETENTION}"), "use the literal value"),
         (migrating, "finalize it"),
         (acl(99), "remove it with kafka-acls"),
         (KafkaRecord::Acl(AccessControlEntryRecord { host: "10.0.0.0/8".into(), ..denied }), "would match a network"),

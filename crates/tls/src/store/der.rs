@@ -1,4 +1,4 @@
-//! Takes DER apart and puts it together, for the few structures that no library handles for us.
+//! Parses and encodes DER for the few structures that no library handles for us.
 
 use pkcs8::der::Decode;
 use pkcs8::der::asn1::AnyRef;

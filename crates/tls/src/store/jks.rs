@@ -38,7 +38,7 @@ pub(super) fn keys(bytes: &[u8], store: Password<'_>, key: Password<'_>) -> Resu
 }
 
 fn open<'a>(bytes: &'a [u8], password: Password<'_>) -> Result<Vec<Entry<'a>>, TlsError> {
-    let damaged = || TlsError::new("the JKS file is incomplete or damaged; copy it again");
+    let damaged = || TlsError::new("the JKS file is incomplete or corrupt; copy it again");
     let mut reader = Reader(bytes);
     let entries = reader.entries().ok_or_else(damaged)?;
     let contents = &bytes[..bytes.len() - reader.0.len()];

@@ -35,7 +35,7 @@ impl Password<'_> {
     fn refused(self, what: &str) -> TlsError {
         let setting = self.setting;
         TlsError::new(match self.text {
-            Some(_) => format!("the password is wrong, or {what} is damaged; check {setting}"),
+            Some(_) => format!("the password is wrong, or {what} is corrupt; check {setting}"),
             None => format!("{what} needs a password; set {setting}"),
         })
     }
@@ -83,7 +83,7 @@ pub(crate) fn read(store: &StoreSettings) -> Result<Vec<u8>, TlsError> {
 
 /// Reads a key and its chain from the two files of a TLS Secret of Kubernetes.
 fn read_folder(folder: &Path) -> Result<Vec<u8>, TlsError> {
-    let part = |name| read_file(&folder.join(name)).map_err(|error| error.about(format!("{name} in this folder")));
+    let part = |name| read_file(&folder.join(name)).map_err(|error| error.about(format!("{name} in this directory")));
     Ok([part("tls.key")?, part("tls.crt")?].join(&b'\n'))
 }
 

@@ -1,4 +1,4 @@
-//! PEM. Line ends do not count, because a value in a properties file has lost them.
+//! PEM parser. Line breaks are ignored, because values in properties files lose them.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

@@ -65,7 +65,7 @@ fn every_format_of_truststore_is_read() {
 fn the_issuer_in_a_keys_chain_is_not_trusted() {
     let client = client(&["truststore.location=@openssl.p12", "truststore.password=store-secret"]);
     assert_eq!(connect(&server(&[&keystore("ec.pem")]), &client, "localhost"), Ok(None));
-    assert_fails(connect(&server(&[&keystore("rsa.pem")]), &client, "localhost"), "not a trusted authority");
+    assert_fails(connect(&server(&[&keystore("rsa.pem")]), &client, "localhost"), "not a trusted CA");
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn an_unusable_keystore_is_named_with_its_remedy() {
     let wrong = "keystore.password=wrong-secret";
     for (name, passwords, part) in [
         ("missing.jks", &[PASSWORD][..], "missing.jks: there is no such file"),
-        ("", &[], "tls.key in this folder: there is no such file"),
+        ("", &[], "tls.key in this directory: there is no such file"),
         ("make.sh/below", &[], "cannot read the file"),
         ("make.sh", &[], "neither PEM, PKCS#12 nor JKS"),
         ("keytool.jks", &[wrong, KEY_PASSWORD], "the store is damaged; check ssl.keystore.password"),

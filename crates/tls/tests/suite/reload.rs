@@ -126,7 +126,7 @@ fn a_replacement_does_not_lock_a_node_out() {
     let (for_clients, of_others_only) = (start(stores("ec.pem", "ca.crt")), start(of_nodes("ec.pem", "rsa.pem")));
     for (own, trusted) in [("self-signed.pem", "ca.crt"), ("ec.pem", "self-signed.pem"), ("server-only.pem", "ca.crt")]
     {
-        assert_fails(for_nodes.check_replacement(&of_nodes(own, trusted)), "nodes would refuse each other");
+        assert_fails(for_nodes.check_replacement(&of_nodes(own, trusted)), "nodes would reject each other");
         assert!(!dialling.reload_if_changed(&of_nodes(own, trusted)));
         assert_eq!(for_clients.check_replacement(&stores(own, trusted)), Ok(()));
         assert_eq!(of_others_only.check_replacement(&of_nodes(own, trusted)), Ok(()));

@@ -13,8 +13,8 @@ fn client_auth_decides_who_needs_a_certificate() {
     assert_eq!(dial("client.auth=none", &known), Ok(None));
     assert_eq!(dial("client.auth=requested", &anonymous), Ok(None));
     assert_eq!(dial("client.auth=requested", &known), Ok(Some("CN=rsa".into())));
-    assert_fails(dial("client.auth=requested", &foreign), "Client: the server refused our certificate");
-    assert_fails(dial("client.auth=REQUIRED", &anonymous), "Server: the client showed no certificate");
+    assert_fails(dial("client.auth=requested", &foreign), "Client: the server rejected our certificate");
+    assert_fails(dial("client.auth=REQUIRED", &anonymous), "Server: the client presented no certificate");
     assert_fails(dial("client.auth=required", &anonymous), "Client: the server requires a certificate");
 }
 

@@ -1,4 +1,4 @@
-//! ACLs. The page sees those that differ only in their operation as one rule.
+//! ACL management. ACLs that differ only in their operation are shown as one rule.
 
 use std::collections::BTreeMap;
 
@@ -80,7 +80,7 @@ fn acls_of(rules: Vec<Rule>) -> Result<Vec<AclCreation>, Failure> {
 fn named<T: Copy>(values: &[T], name: fn(T) -> &'static str, text: &str) -> Result<T, Failure> {
     values.iter().copied().find(|value| name(*value).eq_ignore_ascii_case(text)).ok_or_else(|| {
         let names: Vec<&str> = values.iter().copied().map(name).collect();
-        Failure::bad_request(format!("{text:?} is none of {}", names.join(", ")))
+        Failure::bad_request(format!("{text:?} is not one of {}", names.join(", ")))
     })
 }
 

@@ -61,7 +61,7 @@ fn chosen(
         (0, None) => Err(Failure::bad_request("the group has no offsets: name a topic")),
         (1..=PARTITIONS, _) => Ok(partitions),
         _ => Err(Failure::bad_request(format!(
-            "these are more than {PARTITIONS} partitions: name a topic, or use kafka-consumer-groups"
+            "the reset covers more than {PARTITIONS} partitions: name a topic, or use kafka-consumer-groups"
         ))),
     }
 }

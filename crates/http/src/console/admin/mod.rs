@@ -1,6 +1,6 @@
-//! Changes topics, groups, users, ACLs and quotas. Each change is an ordinary Kafka request in the
-//! visitor's name, so the cluster validates, authorizes and logs it. The router has checked before
-//! that the console may write.
+//! Changes topics, groups, users, ACLs and quotas. Each change is an ordinary Kafka request on
+//! behalf of the console user, so the cluster validates, authorizes and logs it. The router has
+//! checked before that the console may write.
 
 pub(crate) mod acls;
 pub(crate) mod groups;
@@ -23,10 +23,9 @@ const BODY_BYTES: usize = 4 << 20;
 const LISTED: usize = 2_000;
 
 async fn parse<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
-    let too_large =
-        |_| Failure::bad_request(format!("a change must arrive as a whole and have at most {BODY_BYTES} bytes"));
+    let too_large = |_| Failure::bad_request(format!("the request body is incomplete or exceeds {BODY_BYTES} bytes"));
     let body = to_bytes(body, BODY_BYTES).await.map_err(too_large)?;
-    serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("the change cannot be read: {error}")))
+    serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("invalid request body: {error}")))
 }
 
 /// Tells a refusal from a lost answer, after which the change may have been made.

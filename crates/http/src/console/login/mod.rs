@@ -1,5 +1,5 @@
-//! The login of a closed cluster's console: a client certificate, or the name and password of one
-//! of the cluster's users, for which the browser gets a cookie.
+//! Console authentication: a client certificate, or a cluster user's name and password, which are
+//! exchanged for a session cookie.
 
 mod sessions;
 

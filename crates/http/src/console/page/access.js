@@ -30,7 +30,7 @@ export function filteredList(page, route, fixed, parts) {
     return [
       h('div.toolbar', {}, searchField('Filter', find, (/** @type {string} */ find) => choose({ find })), h('div.actions', {}, button)),
       stale({ failure }),
-      list.found > 0 ? table : find ? empty('Nothing fits', 'A part of a name is enough, in upper or lower case.') : none,
+      list.found > 0 ? table : find ? empty('No matches', 'The filter matches substrings and ignores case.') : none,
       list.found > 0 && h('p.soft', {},
         list.found > list.rows.length && `The first ${number(list.rows.length)} of ${number(list.found)} are listed: use the filter. `, note),
     ];

@@ -43,10 +43,10 @@ const summary = rule => h('p.rule', {}, h('span.mono', {}, rule.principal), ' ',
 
 /** @param {List} list */
 function howItIsJudged({ authorizer }) {
-  if (!authorizer) return 'Every client may do everything. Set authorizer.class.name on all nodes to use ACLs.';
-  if (authorizer.onlyLogs) return 'ACLs are not enforced: with authorizer.log.only, refusals are only logged.';
-  const otherwise = authorizer.allowsIfNoAcl ? 'A resource without any ACL is open to everybody.' : 'What no ACL allows is refused.';
-  return `${otherwise} Deny wins over allow. Super users need no ACLs.`;
+  if (!authorizer) return 'Authorization is disabled. Set authorizer.class.name on all nodes to use ACLs.';
+  if (authorizer.onlyLogs) return 'ACLs are not enforced: with authorizer.log.only, denials are only logged.';
+  const otherwise = authorizer.allowsIfNoAcl ? 'A resource without any ACL is open to everybody.' : 'Access is denied unless an ACL allows it.';
+  return `${otherwise} Deny takes precedence over allow. Super users need no ACLs.`;
 }
 
 /** @param {Page} page */
@@ -122,7 +122,7 @@ const addRules = (page, { operations, authorizer }, topic = '') => openForm(page
     values.role === 'custom' && h('fieldset.boxes', {}, h('legend', {}, 'Operations'),
       ['ALL', ...operations[values.resource].all].map(name => checkbox(values, name, capitalized(name)))),
     rulesOf(values, operations).map(summary),
-    authorizer?.allowsIfNoAcl && warning('The first ACL of a resource closes it to everybody else.'),
+    authorizer?.allowsIfNoAcl && warning('Once a resource has an ACL, principals without one are denied.'),
   ],
   async submit(values) {
     await ask('create-acls', {}, { body: rulesOf(values, operations) });
@@ -133,14 +133,14 @@ const addRules = (page, { operations, authorizer }, topic = '') => openForm(page
 /** @type {(page: Page, list: List, rule: Rule) => void} */
 const deleteRule = (page, { authorizer }, rule) => openForm(page, {
   title: 'Delete ACLs',
-  verb: 'Delete for good',
+  verb: 'Delete permanently',
   isDangerous: true,
   initial: Object.fromEntries(rule.operations.map(name => [name, 'on'])),
   fields: values => [
     summary(rule),
     rule.operations.length > 1 && h('fieldset.boxes', {}, h('legend', {}, 'Operations to delete'),
       rule.operations.map(name => checkbox(values, name, capitalized(name)))),
-    warning(rule.permission === 'DENY' ? 'What other ACLs allow is no longer denied.' : 'Clients that rely on these rights are refused at once.',
+    warning(rule.permission === 'DENY' ? 'What other ACLs allow is no longer denied.' : 'Clients that rely on these permissions are denied immediately.',
       authorizer?.allowsIfNoAcl && ' A resource that loses its last ACL is open to everybody.'),
   ],
   async submit(values) {

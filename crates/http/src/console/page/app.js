@@ -111,7 +111,7 @@ function draw(page) {
     update(main, page.render());
   } catch (error) {
     console.error(error);
-    update(main, trouble({ message: 'This page has a fault. The browser’s console says which.' }));
+    update(main, trouble({ message: 'This page failed. See the browser’s developer console for details.' }));
   }
 }
 
@@ -139,7 +139,7 @@ function open() {
   if (match) {
     page.render = view(page, ...match.slice(1).map(part => part && decode(part)));
   } else {
-    page.title('Not there');
+    page.title('Not found');
     page.render = () => trouble({ status: 404, message: 'The console has no such page' });
   }
   draw(page);
@@ -159,11 +159,11 @@ function notice() {
   main.toggleAttribute('data-stale', Boolean(live.lostAt));
   if (live.lostAt) {
     const node = live.cluster ? `Node ${live.cluster.node}` : 'This node';
-    const why = live.lostWhy ? sentence(live.lostWhy) : `${node} has not answered for ${duration(Date.now() - live.lostAt)}.`;
+    const why = live.lostWhy ? sentence(live.lostWhy) : `${node} has not responded for ${duration(Date.now() - live.lostAt)}.`;
     update(place, h('p', {}, h('strong', {}, why),
-      ' The page goes on by itself when it is back. Each broker has a console: open that of another one.'));
+      ' The page reconnects automatically. You can also open another broker’s console.'));
   } else if (live.cluster && !live.cluster.inContact) {
-    update(place, h('p', {}, h('strong', {}, 'No contact to an active controller.'),
+    update(place, h('p', {}, h('strong', {}, 'No connection to an active controller.'),
       ' What you see may be out of date, and nothing can be changed. Start the missing controllers.'));
   } else {
     update(place);
@@ -209,7 +209,7 @@ function help() {
 }
 
 function explainReadOnly() {
-  showDialog('Read-only', h('h2', {}, 'This console only reads'),
+  showDialog('Read-only', h('h2', {}, 'This console is read-only'),
     h('p', {}, 'To write records and to change topics, groups, users, ACLs and quotas here, start the node with ',
       h('code', {}, 'console.write.enable=true'), ' in server.properties, or after ', h('code', {}, '--override'), '.'),
     h('form', { method: 'dialog' }, h('button', {}, 'Close')));

@@ -27,7 +27,7 @@ export function cluster(page) {
     return [
       headline(state),
       h('section', { 'aria-label': 'Brokers' }, brokerTable(state, disks), legend(state)),
-      moves.length > 0 && h('section', {}, h('h2', {}, 'Moves under way'), moveList(moves, state.moving)),
+      moves.length > 0 && h('section', {}, h('h2', {}, 'Ongoing reassignments'), moveList(moves, state.moving)),
       h('div.columns', {},
         h('section', {}, h('h2', {}, 'Latest events'), eventList(state)),
         h('section', {}, h('h2', {}, 'Connect'), connect(state))),
@@ -47,14 +47,14 @@ function verdict(state) {
   }
   if (state.readOnly > 0) {
     return ['bad', down.length ? who : 'Too few replicas in sync',
-      [`${plural(state.readOnly, 'partition')} can be read, but refuse writes with acks=all: `, names, more, '.']];
+      [`${plural(state.readOnly, 'partition')} can be read, but reject writes with acks=all: `, names, more, '.']];
   }
   if (down.length) {
-    const missing = state.underReplicated ? ` ${plural(state.underReplicated, 'partition has', 'partitions have')} a replica less than planned.` : '';
+    const missing = state.underReplicated ? ` ${plural(state.underReplicated, 'partition has', 'partitions have')} an out-of-sync replica.` : '';
     return ['warn', who, `Clients can read and write everything.${missing}`];
   }
   if (state.underReplicated > 0) {
-    return ['warn', 'Replicas are catching up', `${plural(state.underReplicated, 'partition is', 'partitions are')} not fully in sync. Clients can read and write everything.`];
+    return ['warn', 'Replicas are catching up', `${plural(state.underReplicated, 'partition is', 'partitions are')} under-replicated. Clients can read and write everything.`];
   }
   if (state.moving > 0) return ['good', 'Partitions are moving', 'All other replicas are in sync. Clients can read and write everything.'];
   return ['good', 'All is well', 'Every replica is in sync.'];
@@ -146,7 +146,7 @@ const SENTENCES = {
   'broker-stopping': event => ['', `Broker ${event.broker} is being stopped`],
   'broker-removed': event => ['', `Broker ${event.broker} was removed from the cluster`],
   controller: event => ['', `Node ${event.node} is the controller now`],
-  contact: event => event.is_there ? ['good', 'This node hears the controllers again'] : ['bad', 'This node does not hear the controllers'],
+  contact: event => event.is_there ? ['good', 'This node reconnected to the controllers'] : ['bad', 'This node lost its connection to the controllers'],
   'topic-created': event => ['', [topicLink(event.topic), ` was created with ${plural(event.partitions, 'partition')}`]],
   'topic-deleted': event => ['', [h('span.mono', {}, event.topic), ' was deleted']],
   'move-started': event => ['', [`${plural(event.partitions, 'partition')} of `, topicLink(event.topic), ' began to move']],
@@ -211,7 +211,7 @@ export function broker(page, id) {
 
 function directoryTable(directories, broker) {
   if (!directories.length) {
-    return h('p.soft', {}, broker.state === 'down' ? 'A broker that is down does not tell about its disks.' : 'The broker does not answer.');
+    return h('p.soft', {}, broker.state === 'down' ? 'Disk usage is unavailable while the broker is down.' : 'The broker is not responding.');
   }
   const row = directory => h('tr', { 'data-key': directory.path },
     h('th.mono', { scope: 'row' }, directory.path, directory.isOffline && h('span.tag.bad', {}, 'failed')),

@@ -94,7 +94,7 @@ function confirmReset(page, name, plan, onDone) {
 export const deleteGroup = (page, { name, members, partitions }) => openForm(page, {
   title: 'Delete the group',
   about: name,
-  verb: 'Delete for good',
+  verb: 'Delete permanently',
   isDangerous: true,
   fields: () => stillActive(members.length) || warning(`Its offsets for ${plural(partitions.length, 'partition')} are deleted. `,
     'Consumers that come back start like new ones, and may skip records or read them again.'),

@@ -21,7 +21,7 @@ export function groups(page) {
       h('header.headline.row', {}, h('h1', {}, 'Groups'), h('p', {}, plural(answer.found, 'group'))),
       stale(page),
       h('div.toolbar', {}, searchField('Filter by name', find, value => page.go({ ...page.parameters, find: value }))),
-      rows.length ? groupTable(page, rows) : find ? empty('No group has such a name', 'A part of the name is enough, in upper or lower case.')
+      rows.length ? groupTable(page, rows) : find ? empty('No group has such a name', 'The filter matches substrings and ignores case.')
         : empty('There are no groups yet', 'A group appears here with its first member or committed offset.'),
       answer.found > answer.groups.length && h('p.soft', {}, `The first ${number(answer.groups.length)} of ${number(answer.found)} are shown: type a part of a name.`),
     ];
@@ -46,10 +46,10 @@ export function groupTable(page, groups) {
     h('td', {}, stateOf(group.state)),
     h('td.num.wide', {}, number(group.members)),
     h('td.wide.mono.names', {}, (group.topics ?? []).join(', ')),
-    h('td.num', { 'data-label': 'waiting for' }, waiting(group)),
+    h('td.num', { 'data-label': 'time lag' }, waiting(group)),
     h('td.num.size', { 'data-label': 'behind' }, bar(group.lag ?? 0, most, 'warn'), h('span', {}, number(group.lag))));
   return h('table.groups', {}, h('thead', {}, h('tr', {}, sortable(page, 'name', 'Name', { class: 'grow' }), h('th', { scope: 'col' }, 'State'),
-    sortable(page, 'members', 'Members', { class: 'num wide' }, true), h('th.wide', { scope: 'col' }, 'Reads'), sortable(page, 'age', 'Waiting for', { class: 'num' }, true), sortable(page, 'lag', 'Records behind', { class: 'num' }, true))),
+    sortable(page, 'members', 'Members', { class: 'num wide' }, true), h('th.wide', { scope: 'col' }, 'Reads'), sortable(page, 'age', 'Time lag', { class: 'num' }, true), sortable(page, 'lag', 'Consumer lag', { class: 'num' }, true))),
   h('tbody', {}, rows.map(row)));
 }
 
@@ -61,7 +61,7 @@ export function group(page, name) {
     if (!state || page.failure?.status === 404) return page.failure ? trouble(page.failure) : loading();
     const lag = state.partitions.reduce((all, partition) => all + (partition.lag ?? 0), 0);
     const ages = state.partitions.map(partition => partition.age).filter(age => age !== null && age !== undefined);
-    const behind = lag === 0 ? 'It has read everything.' : `${plural(lag, 'record')} not read yet${ages.length ? `; the oldest came ${duration(Math.max(...ages))} ago` : ''}.`;
+    const behind = lag === 0 ? 'The group has no lag.' : `${plural(lag, 'record')} not read yet${ages.length ? `; the oldest came ${duration(Math.max(...ages))} ago` : ''}.`;
     return [
       h('header.headline.topic', {},
         h('p.crumb', {}, h('a', { href: '#/groups' }, 'Groups')),
@@ -70,8 +70,8 @@ export function group(page, name) {
         h('div.actions', {}, action('Delete the group', () => deleteGroup(page, state), 'danger'),
           action('Reset offsets', () => resetOffsets(page, state), 'primary'))),
       stale(page),
-      h('section', {}, h('h2', {}, 'Partitions'), state.partitions.length ? partitionTable(page, state) : h('p.soft', {}, 'It reads nothing and has committed nothing.')),
-      h('section', {}, h('h2', {}, 'Members'), state.members.length ? memberTable(state) : h('p.soft', {}, 'Nobody is connected. The offsets stay until they expire.'),
+      h('section', {}, h('h2', {}, 'Partitions'), state.partitions.length ? partitionTable(page, state) : h('p.soft', {}, 'The group has no assignments or committed offsets.')),
+      h('section', {}, h('h2', {}, 'Members'), state.members.length ? memberTable(state) : h('p.soft', {}, 'The group has no active members. The offsets stay until they expire.'),
         h('p.soft', {}, `Broker ${state.coordinator} coordinates this group${state.assignor ? `, which shares its partitions by “${state.assignor}”` : ''}.`)),
     ];
   };
@@ -92,10 +92,10 @@ function partitionTable(page, state) {
     h('td.num', { 'data-label': state.kind === 'share' ? 'finished' : 'committed' }, number(at.committed)),
     h('td.num', { 'data-label': 'end' }, number(at.end)),
     h('td.wide', {}, readers(at.members)),
-    h('td.num', { 'data-label': 'waiting for' }, waiting(at)),
+    h('td.num', { 'data-label': 'time lag' }, waiting(at)),
     h('td.num.size', { 'data-label': 'behind' }, bar(at.lag ?? 0, most, 'warn'), h('span', {}, number(at.lag))));
-  return h('table.partitions', {}, h('thead', {}, h('tr', {}, sortable(page, 'partition', 'Partition', { class: 'grow' }), h('th.num', { scope: 'col' }, state.kind === 'share' ? 'Finished up to' : 'Committed'), h('th.num', { scope: 'col' }, 'End'),
-    h('th.wide', { scope: 'col' }, 'Read by'), sortable(page, 'age', 'Waiting for', { class: 'num' }, true), sortable(page, 'lag', 'Records behind', { class: 'num' }, true))),
+  return h('table.partitions', {}, h('thead', {}, h('tr', {}, sortable(page, 'partition', 'Partition', { class: 'grow' }), h('th.num', { scope: 'col' }, state.kind === 'share' ? 'Start offset' : 'Committed'), h('th.num', { scope: 'col' }, 'End'),
+    h('th.wide', { scope: 'col' }, 'Read by'), sortable(page, 'age', 'Time lag', { class: 'num' }, true), sortable(page, 'lag', 'Consumer lag', { class: 'num' }, true))),
   h('tbody', {}, rows.map(row)));
 }
 

@@ -14,7 +14,7 @@ export function showLogin(main, demand) {
   document.body.dataset.login = '';
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
   if (!demand.takesPasswords) {
-    main.replaceChildren(h('section.login', {}, h('h1', {}, 'A certificate is needed'), h('p.soft', {}, sentence(demand.error))));
+    main.replaceChildren(h('section.login', {}, h('h1', {}, 'A client certificate is required'), h('p.soft', {}, sentence(demand.error))));
     return;
   }
   const name = h('input', { 'aria-label': 'Name', autocomplete: 'username', autocapitalize: 'none', spellcheck: 'false', required: true });

@@ -11,7 +11,7 @@ export const loading = () => h('p.loading', { role: 'status' }, 'Loading');
 
 // What is shown instead of data that cannot be loaded.
 export function trouble(error, retry) {
-  const title = { 403: 'Not allowed', 404: 'Not there' }[error.status] ?? 'That did not work';
+  const title = { 403: 'Not allowed', 404: 'Not found' }[error.status] ?? 'That did not work';
   return h('section.trouble', { 'data-key': 'trouble' },
     h('h1', {}, title),
     h('p', {}, sentence(error.message)),

@@ -14,7 +14,7 @@ export function openProduce(page, topic, partitions) {
     schemaFields('Value'),
     h('datalist', { id: 'subjects' }),
     h('label.check', {}, h('input', { type: 'checkbox', name: 'tombstone', onchange: event => { form.elements.value.disabled = event.target.checked; } }), 'Tombstone: no value, deletes the key'),
-    field('Headers', h('textarea.mono', { name: 'headers', rows: 2, spellcheck: 'false', placeholder: 'name: value' }), 'One in each line.'),
+    field('Headers', h('textarea.mono', { name: 'headers', rows: 2, spellcheck: 'false', placeholder: 'name: value' }), 'One per line.'),
     field('Partition', h('select', { name: 'partition' }, h('option', { value: '' }, 'Chosen by the key'), Array.from({ length: partitions }, (_, index) => h('option', { value: index }, index)))),
     h('p.stale', { hidden: true, role: 'alert' }),
     h('footer', {}, h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel'), h('button.primary', {}, 'Write')));

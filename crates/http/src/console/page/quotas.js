@@ -17,13 +17,13 @@ import { SIZE, withoutUnit } from './units.js';
 const TYPES = { user: 'User', 'client-id': 'Client id', ip: 'Address' };
 const ENTITIES = { user: 'A user', 'client-id': 'A client id', 'user client-id': 'A client id of a user', ip: 'An IP address' };
 const LIMITS = [
-  { key: 'producer_byte_rate', label: 'Writing', units: SIZE, per: '/s', hint: 'Each second, such as 10 MB.' },
-  { key: 'consumer_byte_rate', label: 'Reading', units: SIZE, per: '/s', hint: 'Each second, such as 10 MB.' },
+  { key: 'producer_byte_rate', label: 'Writing', units: SIZE, per: '/s', hint: 'Per second, such as 10 MB.' },
+  { key: 'consumer_byte_rate', label: 'Reading', units: SIZE, per: '/s', hint: 'Per second, such as 10 MB.' },
   { key: 'request_percentage', label: 'Request time', per: '\u00a0%', hint: 'Percent of one thread.' },
-  { key: 'controller_mutation_rate', label: 'Partitions', per: '/s', hint: 'Created or deleted each second.' },
-  { key: 'connection_creation_rate', label: 'Connections', per: '/s', hint: 'New ones each second.', isOfAddress: true },
+  { key: 'controller_mutation_rate', label: 'Partitions', per: '/s', hint: 'Created or deleted per second.' },
+  { key: 'connection_creation_rate', label: 'Connections', per: '/s', hint: 'New connections per second.', isOfAddress: true },
 ];
-const NOTE = 'Each broker counts for itself. The most specific quota applies, and a default applies to each one without its own.';
+const NOTE = 'Quotas are enforced per broker. The most specific quota applies; a default applies separately to each entity without its own quota.';
 
 /** @param {Quota} quota */
 const whose = ({ entity }) => Object.keys(TYPES).filter(type => type in entity).map(type => {
@@ -44,7 +44,7 @@ export function quotas(page) {
   return accessTab(page, 'quotas', filteredList(page, 'quotas', {}, (/** @type {{ rows: Quota[], found: number }} */ { rows }) => ({
     button: action('Set a quota', () => setQuota(page), 'primary'),
     table: table([['th.grow', 'For'], ...LIMITS.map(({ label }) => ['th.num', label]), ['th', '']], rows.map(row)),
-    none: empty('There are no quotas', 'A quota slows down a user, a client id or an address that takes more than its share.'),
+    none: empty('There are no quotas', 'A quota throttles a user, a client id or an address that takes more than its share.'),
     note: NOTE,
   })));
 }
@@ -91,7 +91,7 @@ const setQuota = (page, quota) => openForm(page, {
 /** @type {(page: Page, quota: Quota) => void} */
 const deleteQuota = (page, quota) => openForm(page, {
   title: `Delete the quota of ${whose(quota)}`,
-  verb: 'Delete for good',
+  verb: 'Delete permanently',
   isDangerous: true,
   fields: () => warning('These clients then have a less specific quota, or no limit.'),
   async submit() {

@@ -152,7 +152,7 @@ function status(search, again, choose) {
   else if (search.isRunning) words = isFiltered ? (search.searched ? `Searching: ${amount}` : 'Searching') : search.records.length ? null : 'Loading';
   else if (isFiltered) words = `${plural(search.records.length, 'record')} found in ${amount}${search.isDone ? '' : ' so far'}`;
   const stop = search.isRunning && (isFiltered || search.isLive) && h('button.quiet', { type: 'button', onclick: () => search.end() }, 'Stop');
-  const restart = search.isLive && !search.isRunning && h('button.quiet', { type: 'button', onclick: again }, 'Go on');
+  const restart = search.isLive && !search.isRunning && h('button.quiet', { type: 'button', onclick: again }, 'Continue');
   return [
     h('p.status', { role: 'status', 'data-key': 'status' }, words && h('span', {}, words), stop, restart),
     search.failures?.length > 0 && h('p.stale', {}, `Partition ${search.failures.map(([partition]) => partition).join(', ')} cannot be read: ${search.failures[0][1]}`),
@@ -195,7 +195,7 @@ function list(page, search, choose) {
 function nothing({ parameters, isDone, isLive, isFiltered, searched }) {
   if (isLive) return null;
   if (isFiltered) {
-    return empty(isDone ? 'Nothing fits' : 'Nothing found so far', isDone ? `All ${plural(searched, 'record')} were searched. Upper and lower case make no difference; a part of a word is enough.` : 'Choose a later or earlier start, or one partition, to search less.');
+    return empty(isDone ? 'No matches' : 'Nothing found so far', isDone ? `All ${plural(searched, 'record')} were searched. The search matches substrings and ignores case.` : 'Choose a later or earlier start, or one partition, to search less.');
   }
   if (parameters.start && parameters.start !== 'oldest') return empty('No records from there on', 'Start with the newest to see what there is.');
   return empty('There are no records', 'None was written yet, or they were deleted after their retention time. Choose Live to see new ones come.');

@@ -56,7 +56,7 @@ export function schemas(page) {
 
 /** @param {string} find */
 const noSubjects = find => find
-  ? empty('No subject has such a name', 'A part of the name is enough, in upper or lower case.')
+  ? empty('No subject has such a name', 'The filter matches substrings and ignores case.')
   : empty('There are no schemas that you may read', 'Clients register them at ',
     h('code', {}, 'schema.registry.listener'), '.');
 

@@ -27,12 +27,12 @@ export async function ask(name, parameters = {}, { signal, body, asBlob } = {}) 
   } catch (error) {
     if (error.name === 'AbortError') throw error;
     const isChange = body && !['login', 'logout'].includes(name);
-    throw new Failure(`This node does not answer${isChange ? ', but may have made the change' : ''}`, 0);
+    throw new Failure(`This node is not responding${isChange ? ', but may have made the change' : ''}`, 0);
   }
   if (asBlob && response.ok) return response.blob();
   const answer = await response.json().catch(error => {
     if (error.name === 'AbortError') throw error;
-    return { error: `The answer is not what this page expects (HTTP ${response.status}): reload the page` };
+    return { error: `Unexpected response (HTTP ${response.status}): reload the page` };
   });
   if (response.status === 401 && name !== 'login') {
     demandLogin(answer);

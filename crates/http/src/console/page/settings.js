@@ -19,7 +19,7 @@ export function settingsList(page, settings, owner, button) {
   const [own, others] = [shown.filter(setting => setting.isOwn), shown.filter(setting => !setting.isOwn)];
   return [
     h('div.toolbar', {}, searchField('Find a setting', page.parameters.find ?? '', value => page.go({ ...page.parameters, find: value }))),
-    !shown.length && empty('No setting fits', 'Names, values and descriptions are searched.'),
+    !shown.length && empty('No matching settings', 'Names, values and descriptions are searched.'),
     own.length > 0 && group(`Set for ${owner}`, own, button),
     !own.length && !find && h('p.soft', {}, `Nothing is set for ${owner}; these are its defaults.`),
     others.length > 0 && group(own.length ? 'Defaults' : null, others, button),

@@ -43,7 +43,7 @@ function settingsOf({ policy, retention, more = '' }) {
   const pairs = [['cleanup.policy', policy], ['retention.ms', retention]].filter(([, value]) => value?.trim());
   for (const line of lines) {
     const [, name, value] = line.match(/^([^=:\s]+)\s*[=:](.*)$/) ?? [];
-    if (!name) throw new Error(`“${line}” is no setting: write name=value`);
+    if (!name) throw new Error(`“${line}” is not a setting: write name=value`);
     if (pairs.some(([earlier]) => earlier === name)) throw new Error(`“${name}” is set twice`);
     pairs.push([name, value]);
   }
@@ -63,7 +63,7 @@ export const createTopic = page => openForm(page, {
     beside(
       select(values, 'policy', 'Cleanup', POLICIES),
       input(values, 'retention', 'Keep records for', { placeholder: DEFAULT, hint: unitHint('retention.ms', values.retention) })),
-    input(values, 'more', 'More settings', { rows: 3, placeholder: 'retention.bytes=10 GB', hint: 'One in each line.' }),
+    input(values, 'more', 'More settings', { rows: 3, placeholder: 'retention.bytes=10 GB', hint: 'One per line.' }),
   ],
   async submit(values) {
     const [partitions, replicas] = [values.partitions, values.replicas].map(numberOrNull);
@@ -96,7 +96,7 @@ export const changeSetting = (page, topic, setting) => openForm(page, {
     h('p.soft', {}, setting.about),
     input(values, 'value', 'Value', { disabled: Boolean(values.useDefault), hint: unitHint(setting.name, values.value) }),
     setting.isOwn && checkbox(values, 'useDefault', 'Use the cluster’s default'),
-    mayDeleteRecords(setting, values) && warning(checkbox(values, 'isAccepted', 'I know that this may delete records for good', true)),
+    mayDeleteRecords(setting, values) && warning(checkbox(values, 'isAccepted', 'I know that this may delete records permanently', true)),
   ],
   async submit({ value, useDefault }) {
     const body = { [setting.name]: useDefault ? null : withoutUnit(value, unitsOf(setting.name)) };
@@ -112,7 +112,7 @@ export const addPartitions = (page, { name, partitions }) => openForm(page, {
   verb: 'Add',
   initial: { total: String(partitions + 1) },
   fields: values => [
-    input(values, 'total', 'Partitions in all', { ...wholeNumber(partitions + 1), required: true, hint: `It has ${partitions} now.` }),
+    input(values, 'total', 'Total partitions', { ...wholeNumber(partitions + 1), required: true, hint: `It has ${partitions} now.` }),
     warning('Partitions cannot be removed again. New records of a key may go to another partition than its older ones.'),
   ],
   async submit({ total }) {
@@ -128,7 +128,7 @@ const confirmation = values => input(values, 'confirmed', 'Type the topic’s na
 export const deleteRecords = (page, { name, partitions }) => openForm(page, {
   title: 'Delete records of',
   about: name,
-  verb: 'Delete for good',
+  verb: 'Delete permanently',
   isDangerous: true,
   fields: values => [
     beside(
@@ -150,10 +150,10 @@ export const deleteRecords = (page, { name, partitions }) => openForm(page, {
 export const deleteTopic = (page, { name, bytes: size }) => openForm(page, {
   title: 'Delete the topic',
   about: name,
-  verb: 'Delete for good',
+  verb: 'Delete permanently',
   isDangerous: true,
   fields: values => [
-    warning(`Its records${size ? ` (${bytes(size)})` : ''}, its settings and the groups’ offsets for it are deleted. This cannot be undone.`,
+    warning(`Its records${size ? ` (${bytes(size)})` : ''}, its settings and the groups’ offsets for it are deleted. The console cannot undo this.`,
       name === '_schemas' && ' It holds all schemas: without them, records that name one cannot be read.'),
     confirmation(values),
   ],

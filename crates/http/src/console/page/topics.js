@@ -36,7 +36,7 @@ export function topics(page) {
       h('div.toolbar', {},
         searchField('Filter by name', find, value => page.go({ ...page.parameters, find: value })),
         h('label.check', {}, h('input', { type: 'checkbox', checked: Boolean(internal), onchange: event => page.go({ ...page.parameters, internal: event.target.checked ? 1 : '' }) }),
-          `Kafka’s own (${inner})`),
+          `Internal (${inner})`),
         h('div.actions', {}, action('Create a topic', () => createTopic(page), 'primary'))),
       all.length ? topicTable(page, all.slice(0, rows)) : noTopics(needle),
       all.length > rows && h('p', {}, h('button', { type: 'button', onclick: () => { rows += ROWS; page.redraw(); } }, `Show more of ${number(all.length)}`)),
@@ -46,14 +46,14 @@ export function topics(page) {
 }
 
 const noTopics = needle => needle
-  ? empty('No topic has such a name', 'A part of the name is enough, in upper or lower case.')
+  ? empty('No topic has such a name', 'The filter matches substrings and ignores case.')
   : empty('There are no topics yet', 'Create the first one: ', h('code', {}, `raftsman kafka-topics --bootstrap-server ${live.cluster?.brokers[0]?.address ?? '127.0.0.1:9092'} --create --topic orders`));
 
 const severity = topic => topic.leaderless ? 4 : topic.readOnly ? 3 : topic.underReplicated ? 2 : topic.moving ? 1 : 0;
 
 function health(topic) {
   if (topic.leaderless) return h('span.state.bad', {}, `${number(topic.leaderless)} offline`);
-  if (topic.readOnly) return h('span.state.bad', {}, `${number(topic.readOnly)} refuse writes`);
+  if (topic.readOnly) return h('span.state.bad', {}, `${number(topic.readOnly)} reject writes`);
   if (topic.underReplicated) return h('span.state.warn', {}, `${number(topic.underReplicated)} not in sync`);
   if (topic.moving) return h('span.state', {}, `${number(topic.moving)} moving`);
   return h('span.state.good', {}, 'in sync');
@@ -71,14 +71,14 @@ function topicTable(page, rows) {
     h('td', {}, health(topic)));
   return h('table.topics', {}, h('thead', {}, h('tr', {}, sortable(page, 'name', 'Name', { class: 'grow' }), sortable(page, 'partitions', 'Partitions', { class: 'num' }, true),
     h('th.num.wide', { scope: 'col' }, 'Replicas'), sortable(page, 'size', hasBucket ? 'On disk' : 'Size', { class: 'num' }, true),
-    hasBucket && sortable(page, 'bucket', 'In the bucket', { class: 'num wide' }, true), sortable(page, 'state', 'State', {}, true))),
+    hasBucket && sortable(page, 'bucket', 'In object storage', { class: 'num wide' }, true), sortable(page, 'state', 'State', {}, true))),
   h('tbody', {}, rows.map(row)));
 }
 
 const total = (state, offset) => state.partitionList.reduce((sum, partition) => sum + (partition[offset] ?? 0), 0);
 
 const sizes = state => state.bucketBytes === null ? [bytes(state.bytes)]
-  : [`${bytes(state.bytes)} on disk`, `${bytes(state.bucketBytes)} ${state.isTiered ? 'in the bucket' : 'backed up'}`];
+  : [`${bytes(state.bytes)} on disk`, `${bytes(state.bucketBytes)} ${state.isTiered ? 'in object storage' : 'backed up'}`];
 
 const TABS = { records: 'Records', partitions: 'Partitions', settings: 'Settings', groups: 'Groups', acls: 'ACLs' };
 
@@ -126,7 +126,7 @@ function partitionsTab(page) {
     const row = partition => h('tr', { 'data-key': partition.index, 'data-row': true },
       h('th.num', { scope: 'row', 'data-label': 'Partition' }, h('a.whole', { href: `${link('topics', state.name)}?partition=${partition.index}` }, partition.index)),
       h('td', {}, replicas(partition), partition.leader === null && h('span.state.bad', {}, 'offline'),
-        partition.isReadOnly && h('span.state.bad', {}, 'refuses writes')),
+        partition.isReadOnly && h('span.state.bad', {}, 'rejects writes')),
       h('td.num.wide', {}, number(partition.first)),
       h('td.num.wide', {}, number(partition.end)),
       h('td.num', { 'data-label': 'records' }, partition.end === null ? '–' : number(partition.end - partition.first)),
@@ -142,10 +142,10 @@ const offsets = (first, end) => first === null || end === null ? '–' : first <
 
 function bucketSection(state, rows) {
   const cells = ({ first, end, firstLocal, bucket }) => ({
-    'Offsets in the bucket': bucket ? offsets(bucket.first, bucket.end) : 'none',
+    'Offsets in object storage': bucket ? offsets(bucket.first, bucket.end) : 'none',
     'Offsets on disk': offsets(firstLocal, end),
     'Records not copied': end === null ? '–' : number(Math.max(0, end - Math.max(first, bucket?.end ?? 0))),
-    'In the bucket': bytes(bucket?.bytes ?? 0),
+    'In object storage': bytes(bucket?.bytes ?? 0),
   });
   const row = partition => h('tr', { 'data-key': partition.index },
     h('th.num', { scope: 'row', 'data-label': 'Partition' }, partition.index),

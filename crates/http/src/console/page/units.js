@@ -33,6 +33,6 @@ export function withoutUnit(typed, units) {
   if (/^(forever|no limit)$/i.test(text)) return '-1';
   const [, count, unit = ''] = text.toLowerCase().match(/^(\d+(?:\.\d+)?)\s*([a-z]+)$/) ?? [];
   const [, factor] = units.factors.find(([names]) => names.test(unit)) ?? [];
-  if (!factor) throw new Error(`“${text}” is not understood: write a whole number, or an amount such as ${units.example}`);
+  if (!factor) throw new Error(`“${text}” is not understood: write an integer, or an amount such as ${units.example}`);
   return String(Math.round(Number(count) * factor));
 }

@@ -25,7 +25,7 @@ export function users(page) {
       action('Delete', () => deleteUser(page, user), 'quiet', user.name)));
   return accessTab(page, 'users', filteredList(page, 'users', {}, (/** @type {{ rows: User[], found: number }} */ { rows }) => ({
     button: action('Create a user', () => setPassword(page), 'primary'),
-    table: table([['th.grow', 'Name'], ['th', 'Logs in with'], ['th', 'Rights'], ['th', '']], rows.map(row)),
+    table: table([['th.grow', 'Name'], ['th', 'Mechanisms'], ['th', 'Permissions'], ['th', '']], rows.map(row)),
     none: empty('There are no SCRAM users', OTHERS),
     note: OTHERS,
   })));
@@ -37,7 +37,7 @@ const isSelf = user => user.name === clusterNow().user;
 /** @param {User} user */
 const consequence = user => isSelf(user)
   ? 'This is your own user: your session ends.'
-  : 'Clients and nodes that use the present password cannot log in again.';
+  : 'Clients and nodes that use the current password can no longer authenticate.';
 
 // 128 bits, in characters that no properties file or shell has to quote.
 const randomPassword = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), byte => byte.toString(16).padStart(2, '0')).join('');
@@ -54,7 +54,7 @@ const setPassword = (page, user) => openForm(page, {
       ? input(values, 'generated', 'Password', { class: 'mono', readonly: true, hint: 'Copy it now: it cannot be shown again.' })
       : input(values, 'password', 'Password', { type: 'password', autocomplete: 'new-password', required: true }),
     checkbox(values, 'isGenerated', 'Generate a password'),
-    h('fieldset.boxes', {}, h('legend', {}, 'Logs in with'), MECHANISMS.map(name => checkbox(values, name, name))),
+    h('fieldset.boxes', {}, h('legend', {}, 'Mechanisms'), MECHANISMS.map(name => checkbox(values, name, name))),
     user && warning(consequence(user)),
     !isSecureContext && warning('This connection is not encrypted: others on the network can read the password.'),
   ],
@@ -70,7 +70,7 @@ const setPassword = (page, user) => openForm(page, {
 const deleteUser = (page, user) => openForm(page, {
   title: 'Delete the user',
   about: user.name,
-  verb: 'Delete for good',
+  verb: 'Delete permanently',
   isDangerous: true,
   fields: () => warning(consequence(user), ' The user’s ACLs and quotas stay, and would apply to a new user of this name.'),
   async submit() {

@@ -1,4 +1,4 @@
-//! Which records a search finds.
+//! Record filters for searches.
 
 use std::cell::LazyCell;
 

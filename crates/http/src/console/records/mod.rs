@@ -1,8 +1,7 @@
-//! Records of a topic: searched from the newest back or from an offset or time on, and followed as
-//! they come.
+//! Record search (backward from the end, or forward from an offset or time) and live tailing.
 //!
-//! A search is answered in parts, each after a second or so, with a cursor from which the page goes
-//! on. So a page shows progress, and a search ends when no page asks for the next part.
+//! Results are paginated: each response takes about a second and has a cursor for the next request.
+//! The page can thus show progress, and a search ends when the page stops requesting.
 
 mod filter;
 mod needle;
@@ -61,7 +60,8 @@ impl Default for Turns {
 impl Turns {
     async fn take(turns: &Semaphore) -> Result<SemaphorePermit<'_>, Failure> {
         let busy = || {
-            let message = "others are searching on this node: stop a search, or use the console of another node";
+            let message =
+                "too many concurrent searches on this node: stop a search, or use the console of another node";
             Failure::new(StatusCode::SERVICE_UNAVAILABLE, message)
         };
         timeout(TURN, turns.acquire()).await.ok().and_then(Result::ok).ok_or_else(busy)
@@ -189,7 +189,7 @@ async fn scans(client: &Client, partitions: Vec<TopicPartition>, start: &Start) 
         let (first, end) = match (&first.get(&at), &end.get(&at)) {
             (Some(Ok(first)), Some(Ok(end))) => (first.map_or(0, |f| f.offset), end.map_or(0, |e| e.offset)),
             (Some(Err(error)), _) | (_, Some(Err(error))) => return unreadable(at, start, error.to_string()),
-            _ => return unreadable(at, start, "its leader does not answer".to_owned()),
+            _ => return unreadable(at, start, "its leader is not responding".to_owned()),
         };
         let position = match start {
             Start::Newest | Start::Next => end,

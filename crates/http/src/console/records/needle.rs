@@ -1,5 +1,5 @@
-//! Finds a text as a person would. The page indents JSON and resolves its escapes, and what is
-//! copied from there has to be found. So both sides are folded before they are compared.
+//! Text matching for searches. The page indents JSON and resolves its escapes, and text copied from
+//! the page must match, so both sides are normalized before comparison.
 
 /// Blanks beside these characters do not count.
 const PUNCTUATION: [char; 6] = ['{', '}', '[', ']', ':', ','];

@@ -1,4 +1,4 @@
-//! Reads records together with what became of their transactions.
+//! Reads records together with the outcome of their transactions.
 
 use std::time::Duration;
 
@@ -78,7 +78,7 @@ async fn loaded(
         }
         sleep(LOADING_PAUSE).await;
     }
-    let what = format!("the bucket has not delivered offset {} of {at}; try again later", request.from);
+    let what = format!("timed out reading offset {} of {at} from object storage; try again later", request.from);
     Err(ClientError::TimedOut { ms: at_most.as_millis(), what })
 }
 
@@ -123,7 +123,7 @@ mod tests {
         let hanging = Loading(Cell::new(usize::MAX));
         assert!(piece(&hanging, &at, from(3)).await.unwrap().records.is_empty());
         let error = loaded(&hanging, &at, from(0), 2 * LOADING_PAUSE).await.unwrap_err();
-        assert!(error.to_string().contains("the bucket has not delivered offset 0 of t-0"), "{error}");
+        assert!(error.to_string().contains("timed out reading offset 0 of t-0 from object storage"), "{error}");
     }
 
     #[tokio::test]

@@ -1,4 +1,4 @@
-//! Records as the page gets them. Bytes that are no text are sent in base64.
+//! The JSON representation of records. Binary data is sent in base64.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;

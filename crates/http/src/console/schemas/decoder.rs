@@ -67,7 +67,7 @@ impl<'a> Decoder<'a> {
             let catch_up = || async {
                 let fresh = timeout(PATIENCE, self.schemas.source.fresh()).await;
                 self.lookups.lock().clear();
-                fresh.unwrap_or_else(|_| Err("the leader of _schemas has not answered in time".to_owned()))
+                fresh.unwrap_or_else(|_| Err("timed out waiting for the leader of _schemas".to_owned()))
             };
             self.fresh.get_or_init(catch_up).await;
         }

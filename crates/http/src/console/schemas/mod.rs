@@ -1,5 +1,4 @@
-//! Subjects and their versions, as far as the visitor may read them. `decoder` reads records with
-//! them.
+//! Subjects and versions that the console user may read. `decoder` uses them to decode records.
 
 mod decoder;
 #[cfg(test)]

@@ -160,7 +160,7 @@ impl Instance {
             // A client that has vanished may not have processed its last records.
             if is_deleted { session.unsubscribe().await } else { session.leave().await }
         };
-        let late = |_| Failure::new(50003, "the instance has ended, but its group's coordinator did not answer");
+        let late = |_| Failure::new(50003, "the instance was closed, but its group coordinator did not respond");
         timeout(GROUP_TIMEOUT, leave).await.map_err(late)?
     }
 

@@ -1,8 +1,8 @@
 //! Consumer instances, below `/consumers`.
 //!
-//! An instance is a `session` behind a lock. Requests take turns with the instance's own task, which
-//! keeps it in its group (`instances`). `positions` says what counts as read, and `records` answers
-//! the request that reads.
+//! An instance is a `session` behind a lock. Requests share the lock with the instance's own task,
+//! which keeps it in its group (`instances`). `positions` tracks consumed offsets, and `records`
+//! serves fetches.
 
 mod instances;
 mod positions;

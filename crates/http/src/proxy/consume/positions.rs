@@ -1,5 +1,5 @@
-//! What an instance's client has read. A position moves only when an answer has been sent to its
-//! end, and is committed automatically only when the client has come back after that.
+//! Consumed positions of an instance. A position advances only after a response has been sent
+//! completely, and is auto-committed only after the client's next request.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! `GET …/records`. Records are fetched only for a request, and those that do not fit into its answer
-//! are fetched again. So an instance holds at most one unread answer of each broker.
+//! `GET …/records`. Records are fetched only for a request, and those that do not fit into its
+//! response are fetched again. So an instance holds at most one unread response from each broker.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub(crate) async fn records(call: Call, _: Body) -> Answer {
     // A negative number asks for the default.
     let number = |name: &str| match query.number::<i64>(name) {
         Ok(number) => Ok(number.and_then(|number| u64::try_from(number).ok())),
-        Err(_) => Err(Failure::new(400, format!("{name} must be a whole number"))),
+        Err(_) => Err(Failure::new(400, format!("{name} must be an integer"))),
     };
     let timeout = number("timeout")?.map_or(instance.read_timeout, Duration::from_millis);
     let deadline = Instant::now() + timeout.clamp(LINGER, TIMEOUT_MAX);

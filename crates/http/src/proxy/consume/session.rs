@@ -217,7 +217,8 @@ impl Session {
     pub async fn commit(&mut self, offsets: Option<Offsets>) -> Result<(), Failure> {
         self.follow_topics();
         let offsets = offsets.unwrap_or_else(|| self.positions.read().clone());
-        let why = "nothing was committed: the group is rebalancing, or has members and this instance is none of them";
+        let why =
+            "nothing was committed: the group is rebalancing, or has members and this instance is not one of them";
         if self.try_commit(offsets).await? { Ok(()) } else { Err(Failure::new(ILLEGAL_STATE, why)) }
     }
 

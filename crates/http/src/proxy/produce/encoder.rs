@@ -1,4 +1,4 @@
-//! Turns JSON into keys and values. Schemas are found and registered with the caller's rights.
+//! Turns JSON into keys and values. Schemas are found and registered with the caller's permissions.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! Writes records: `batch` in version 2 of the API, `stream` in version 3. `encoder` makes their
 //! keys and values.
 //!
-//! A task of its own hands records to the producer and waits for them. So a request that is
-//! cancelled leaves no gap, and its memory counts until its records are settled.
+//! A separate task hands records to the producer and waits for them. So a request that is cancelled
+//! leaves no gap, and its memory stays reserved until its records are acknowledged or fail.
 
 pub(crate) mod batch;
 mod encoder;

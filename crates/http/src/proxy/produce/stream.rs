@@ -1,5 +1,5 @@
 //! `POST /v3/clusters/C/topics/T/records`: a body of any number of JSON objects. Each is a record,
-//! and is answered with a line while the body goes on.
+//! and gets one response line while the body is still streaming.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -209,6 +209,7 @@ impl Writer {
 fn time(given: Field<'_>) -> Result<DateTime<Utc>, Failure> {
     let Some(text) = given.unquoted() else { return Ok(SystemTime::now().into()) };
     let time = text.parse().map_or_else(|_| text.parse().ok(), DateTime::from_timestamp_millis);
-    (time.filter(|time| time.timestamp_millis() >= 0))
-        .ok_or_else(|| given.invalid("must be a time since 1970, as in 2026-01-31T12:00:00Z or in milliseconds"))
+    (time.filter(|time| time.timestamp_millis() >= 0)).ok_or_else(|| {
+        given.invalid("must be a timestamp, such as 2026-01-31T12:00:00Z or milliseconds since the Unix epoch")
+    })
 }

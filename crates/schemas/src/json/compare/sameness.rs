@@ -1,4 +1,4 @@
-//! Whether two subschemas say the same, apart from annotations and the names of definitions.
+//! Whether two subschemas are equivalent, apart from annotations and the names of definitions.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Refuses graphs that no value could be checked against, and derives what each node implies.
+//! Rejects graphs that no value could be checked against, and derives what each node implies.
 
 use std::collections::BTreeSet;
 
@@ -37,7 +37,7 @@ impl Parser<'_> {
             Visit::Started => {
                 let text = trail.iter().rev().find_map(|id| self.reference_texts.get(id)).unwrap_or(&"#");
                 return Err(format!(
-                    "the reference {} leads in a circle, without a property or item in it",
+                    "the reference {} forms a cycle that passes through no property or item",
                     clip(text)
                 ));
             }

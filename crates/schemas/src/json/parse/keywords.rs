@@ -287,5 +287,5 @@ fn number(value: &Json) -> Result<Decimal, &'static str> {
 
 fn count(value: &Json) -> Result<Decimal, &'static str> {
     let count = number(value).ok().filter(|count| count.is_integer() && *count >= Decimal::ZERO);
-    count.ok_or("it must be a whole number, 0 or more")
+    count.ok_or("it must be an integer, 0 or more")
 }

@@ -1,4 +1,5 @@
-//! The bodies of requests. A field that is null counts as absent, and unknown fields are ignored.
+//! The bodies of requests. A field that is null is treated as absent, and unknown fields are
+//! ignored.
 
 use serde_json::Value;
 

@@ -21,9 +21,9 @@ fn chain(link: &str, count: usize, last: &str) -> String {
 #[test]
 fn circular_long_exponential_and_huge_schemas_are_refused() {
     on_small_stack(|| {
-        assert_refused("{'$ref':'#'}", "leads in a circle");
-        assert_refused("{'anyOf':[{'type':'null'},{'not':{'$ref':'#'}}]}", "leads in a circle");
-        assert_refused("{'dependencies':{'a':{'$ref':'#'}}}", "leads in a circle");
+        assert_refused("{'$ref':'#'}", "forms a cycle");
+        assert_refused("{'anyOf':[{'type':'null'},{'not':{'$ref':'#'}}]}", "forms a cycle");
+        assert_refused("{'dependencies':{'a':{'$ref':'#'}}}", "forms a cycle");
         assert_refused(&chain("NEXT", 2000, "{}"), "in a row");
         assert_refused(&chain("{'anyOf':[NEXT,NEXT]}", 40, "false"), "schemas to one value");
         assert_refused(&nest("{'not':", "{}", "}", 100_000), "levels deep");

@@ -28,7 +28,7 @@ fn a_refusal_says_what_is_wrong_and_where() {
         ("{'oneOf':[]}", "at least one schema"),
         ("{'required':true}", "at #/required: it must be an array"),
         ("{'required':[1]}", "names of properties"),
-        ("{'maxLength':-1}", "a whole number"),
+        ("{'maxLength':-1}", "an integer"),
         ("{'multipleOf':0}", "greater than 0"),
         ("{'exclusiveMinimum':true}", "must be a number"),
         ("{V4,'exclusiveMinimum':1}", "true or false"),

@@ -22,7 +22,7 @@ fn errors_name_line_and_column() {
         ("message A {\n  int32 a = 1;", "line 3, column 15: expected"),
         ("/* é\n */ message A { B b = 1; }", "line 3, column 17: name 'B' is not defined"),
         ("message A { int32 a = 1;\n int32 b = 1; }", "line 3, column 12: field number '1' is already used"),
-        ("  /* open", "line 2, column 3: this comment has no end"),
+        ("  /* open", "line 2, column 3: unterminated comment"),
         ("import 'a.proto';", "line 2, column 1: the import \"a.proto\" is neither built in nor among the references"),
         ("message A { option deprecated = 'x'; }", ", in the option deprecated"),
         ("message A { reserved 1 to 5, 5; }", "line 2, column 1: two reserved or extension ranges of A overlap"),
@@ -37,7 +37,7 @@ fn what_is_no_schema_is_refused() {
     assert_refused(" \n", &[], "the schema is empty");
     assert_refused("{\"type\": \"string\"}", &[], "line 1, column 1: expected");
     assert_refused("x", &[], "neither Protobuf's text nor base64");
-    assert_refused("nonsense", &[], "refused as a descriptor in base64");
+    assert_refused("nonsense", &[], "nor a valid base64 descriptor");
     assert_refused(&base64(&delimited(77, b"x")), &[], "none of the fields of a FileDescriptorProto");
     assert_refused("// new\nedition = \"2023\";", &[], "line 2, column 1: Protobuf editions are not supported");
     assert_refused(&base64(&delimited(12, b"editions")), &[], "Protobuf editions are not supported");

@@ -3,102 +3,102 @@ use crate::table::*;
 settings! {
     OfNode:
     PROCESS_ROLES: List = "process.roles", list_of(&["broker", "controller"]), "broker,controller", AtStart, Live;
-        "What the node is: broker (serves clients and keeps replicas), controller (decides about the cluster), or both."
+        "Roles of the node: broker (serves clients and stores replicas), controller (manages cluster metadata), or \
+         both."
     NODE_ID: i32 = "node.id", int(0), "1", AtStart, Live;
-        "The node's number, its own among all nodes of the cluster."
+        "ID of the node, unique within the cluster."
     BROKER_ID: i32 = "broker.id", INT, "-1", AtStart, Live;
-        "Older name of node.id."
+        "Legacy alias for node.id."
     BROKER_RACK: String = "broker.rack", TEXT, none, AtStart, Live;
-        "Rack or zone of the broker. Replicas of a partition are spread over racks, and clients may read from the \
-         replica nearest to them."
+        "Rack or zone of the broker, for rack-aware replica placement and follower fetching."
     LOG_DIRS: List = "log.dirs", LIST, none, AtStart, Live;
-        "Directories for the partitions' logs, each on a disk of its own. Goes before log.dir."
+        "Log directories, one per disk. Overrides log.dir."
     LOG_DIR: List = "log.dir", LIST, "/tmp/kafka-logs", AtStart, Live;
-        "Directory for the partitions' logs where log.dirs is not set."
+        "Log directory if log.dirs is not set. A node started without a properties file defaults to \
+         raftsman-data/single."
     LOG_DIRS_RESERVED_BYTES: i64 = "log.dirs.reserved.bytes", long(0), "268435456", AtStart, Live WhereSet;
-        "Room that clients' records may not take on the disk of a log directory, at most a twentieth of the disk. \
-         Produce is refused below it."
+        "Disk space reserved for each log directory, capped at 5% of the disk. Produce requests are rejected when \
+         less is free."
     LOG_JOURNAL_BYTES: i64 = "log.journal.bytes", long(0), "67108864", AtStart, Live WhereSet;
-        "Size up to which the journal of each log directory grows. It flushes the small batches of all partitions with \
-         one write. With 0 each partition's own file is flushed."
+        "Maximum size of each log directory's journal, a write-ahead log that flushes small batches of all \
+         partitions in one write. With 0, each partition is flushed separately."
     LOG_DIR_FAILURE_TIMEOUT_MS: i64 = "log.dir.failure.timeout.ms", long(1), "30000", AtStart, Idle;
-        "How long a broker with a failed log directory may go without telling the controller before it stops."
+        "Time after which a broker shuts down if it cannot report a failed log directory to the controller."
     CORDONED_LOG_DIRS: CordonedLogDirs = "cordoned.log.dirs", LIST, "", Running, Live;
-        "Log directories, of those in log.dirs, that get no new replicas; * for all. A broker whose directories are all \
-         cordoned gets none."
+        "Entries of log.dirs that receive no new replicas, or * for all. A fully cordoned broker is assigned no new \
+         replicas."
     METADATA_LOG_DIR: String = "metadata.log.dir", TEXT, none, AtStart, Live;
-        "Directory for the cluster's metadata. The first of log.dirs unless set."
+        "Directory for the metadata log. Defaults to the first log directory."
     HEALTH_LISTENER: String = "health.listener", TEXT, none, AtStart, Live WhereSet;
-        "host:port of an HTTP endpoint with /health, /serving, /ready and /metrics. There is none unless set."
+        "host:port of an HTTP endpoint with /health, /serving, /ready and /metrics. Disabled by default."
     METRICS_BEARER_TOKEN: String = "metrics.bearer.token", PASSWORD, none, AtStart, Live WhereSet;
-        "A secret that requests for /metrics have to send as Authorization: Bearer, unless they have a client certificate."
+        "Bearer token required for /metrics, unless the client presents a certificate."
     CONSOLE_LISTENER: String = "console.listener", TEXT, "127.0.0.1:7092", AtStart, Live WhereSet;
-        "host:port of the console, a page that shows the cluster and its records, or none. With SASL/PLAIN, no TLS \
-         and no authorizer there is none unless this or console.login.enable is set."
+        "host:port of the web console, or none. With SASL/PLAIN, no TLS and no authorizer, the console is disabled \
+         unless this setting or console.login.enable is set."
     CONSOLE_LOGIN_ENABLE: bool = "console.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
-        "Whether visitors of the console need a user's password or a client certificate. Unless set, they do if a listener \
-         has SASL or requires certificates, except with SASL/PLAIN, no TLS and no authorizer. A listener that \
-         still accepts PLAINTEXT as its previous protocol does not count."
+        "Whether the console requires authentication by password or client certificate. Defaults to true if a \
+         listener requires SASL or mTLS, except with SASL/PLAIN, no TLS and no authorizer. Listeners that still \
+         accept PLAINTEXT as their previous protocol are ignored."
     CONSOLE_HOST_NAMES: List = "console.host.names", LIST, "", AtStart, Live WhereSet;
-        "Further names under which browsers may open the console, for example that of a proxy in front of it."
+        "Additional host names that the console accepts, such as that of a reverse proxy."
     CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, none, AtStart, Live WhereSet;
-        "Whether visitors of the console may write records and change topics, groups, users, ACLs and quotas, as far as \
-         their rights go. Unless set, they may only if they log in and an authorizer enforces ACLs."
+        "Whether console users may produce records and change topics, groups, users, ACLs and quotas, within their \
+         permissions. Defaults to true only if users authenticate and an authorizer enforces ACLs."
     SCHEMA_REGISTRY_LISTENER: String = "schema.registry.listener", TEXT, none, AtStart, Live WhereSet;
-        "host:port of a schema registry with Confluent's REST API, which keeps its data in _schemas. There is none unless set."
+        "host:port of a schema registry with Confluent's REST API, which keeps its data in _schemas. Disabled by \
+         default."
     SCHEMA_REGISTRY_LOGIN_ENABLE: bool = "schema.registry.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
-        "Whether clients of the schema registry need a user's password or a client certificate. Unless set, they do if a \
-         listener has SASL or requires certificates. A listener that still accepts \
-         PLAINTEXT as its previous protocol does not count."
+        "Whether the schema registry requires Basic authentication or a client certificate. Defaults to true if a \
+         listener requires SASL or mTLS and does not accept PLAINTEXT as its previous protocol."
     HTTP_PROXY_LISTENER: String = "http.proxy.listener", TEXT, none, AtStart, Live WhereSet;
-        "host:port at which records are written and read over HTTP, as with Confluent's REST Proxy. There is none unless set."
+        "host:port of the HTTP proxy, which serves Confluent's REST Proxy API. Disabled by default."
     HTTP_PROXY_LOGIN_ENABLE: bool = "http.proxy.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
-        "Whether clients of the HTTP proxy need a user's password or a client certificate. Unless set, they do if a \
-         listener has SASL or requires certificates. A listener that still accepts \
-         PLAINTEXT as its previous protocol does not count."
+        "Whether the HTTP proxy requires Basic authentication or a client certificate. Defaults to true if a \
+         listener requires SASL or mTLS and does not accept PLAINTEXT as its previous protocol."
     HTTP_PROXY_ADVERTISED_URL: String = "http.proxy.advertised.url", TEXT, none, AtStart, Live WhereSet;
-        "The URL at which clients reach this broker's HTTP proxy, for a consumer's base_uri. That of the request unless set."
+        "External URL of this broker's HTTP proxy, used in a consumer's base_uri. Derived from the request by default."
     HTTP_PROXY_CONSUMERS_MAX: i32 = "http.proxy.consumers.max", int(0), "256", AtStart, Live WhereSet;
-        "Consumer instances in this broker's HTTP proxy. A user who has logged in may have half of them."
+        "Maximum consumer instances in this broker's HTTP proxy. One authenticated user may have half of them."
     HTTP_PROXY_CONSUMER_IDLE_MS: i32 = "http.proxy.consumer.idle.ms", int(1000), "300000", AtStart, Live WhereSet;
-        "How long a consumer instance of the HTTP proxy lasts without a request."
+        "Idle time after which the HTTP proxy deletes a consumer instance."
     CONTROLLED_SHUTDOWN_ENABLE: bool = "controlled.shutdown.enable", BOOLEAN, "true", AtStart, Live;
-        "Hands the broker's leaderships over before it stops."
+        "Transfers partition leadership to other brokers before shutdown."
     BACKGROUND_THREADS: i32 = "background.threads", int(1), "10", NotYet, Idle;
-        "Threads for background work of all kinds."
+        "Threads for background tasks."
     NUM_IO_THREADS: i32 = "num.io.threads", int(1), "8", NotYet, Idle;
-        "Threads that work on requests."
+        "Request handler threads."
     NUM_RECOVERY_THREADS_PER_DATA_DIR: i32 = "num.recovery.threads.per.data.dir", int(1), "2", NotYet, Live;
-        "Threads per log directory that open logs at the start, and check them after an unclean stop."
+        "Threads per log directory that load logs at startup and recover them after an unclean shutdown."
     REQUEST_TIMEOUT_MS: i32 = "request.timeout.ms", INT, "30000", AtStart, Idle;
-        "How long the node waits for the answer to a request of its own."
+        "Timeout for requests that the node sends."
     INITIAL_BROKER_REGISTRATION_TIMEOUT_MS: i32 = "initial.broker.registration.timeout.ms", INT, "60000", AtStart, Idle;
         "How long a starting broker tries to register with the controllers before it gives up."
     SERVER_MAX_STARTUP_TIME_MS: i64 = "server.max.startup.time.ms",
         long(0), "9223372036854775807", AtStart, Idle WhereSet;
-        "How long a start may take before the node gives up."
+        "Timeout for node startup."
     CONFIG_PROVIDERS: List = "config.providers", LIST, "", NotYet, Live;
         "Names of the providers that resolve placeholders in other settings. Each needs config.providers.NAME.class: \
          Kafka's EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider."
     INTER_BROKER_PROTOCOL_VERSION: String = "inter.broker.protocol.version", TEXT, none, AtStart, Idle WhereSet;
-        "Version that brokers of older clusters spoke among each other."
+        "Inter-broker protocol version of older Kafka clusters."
     UNSTABLE_API_VERSIONS_ENABLE: bool = "unstable.api.versions.enable", BOOLEAN, "false", AtStart, Idle WhereSet;
-        "Offers versions of requests that are not final yet."
+        "Enables unstable API versions."
     UNSTABLE_FEATURE_VERSIONS_ENABLE: bool = "unstable.feature.versions.enable",
         BOOLEAN, "false", AtStart, Idle WhereSet;
-        "Allows feature levels that are not final yet."
+        "Enables unstable feature levels."
     KAFKA_METRICS_REPORTERS: List = "kafka.metrics.reporters", LIST, "", AtStart, Idle;
-        "Classes that report the metrics of older libraries."
+        "Legacy metrics reporter classes."
     KAFKA_METRICS_POLLING_INTERVAL_SECS: i32 = "kafka.metrics.polling.interval.secs", int(1), "10", AtStart, Idle;
-        "Seconds between two reports of kafka.metrics.reporters."
+        "Polling interval of kafka.metrics.reporters."
     METRIC_REPORTERS: List = "metric.reporters", LIST, "org.apache.kafka.common.metrics.JmxReporter", NotYet, Idle;
         "Classes that report metrics."
     METRICS_NUM_SAMPLES: i32 = "metrics.num.samples", int(1), "2", AtStart, Idle;
         "Samples that a metric is computed from."
     METRICS_RECORDING_LEVEL: String = "metrics.recording.level", TEXT, "INFO", AtStart, Idle;
-        "Least level of the metrics that are recorded."
+        "Level of detail at which metrics are recorded."
     METRICS_SAMPLE_WINDOW_MS: i64 = "metrics.sample.window.ms", long(1), "30000", AtStart, Idle;
         "Time that a sample of a metric covers."
     TELEMETRY_MAX_BYTES: i32 = "telemetry.max.bytes", int(1), "1048576", AtStart, Idle;
-        "Largest report of its metrics that a client may push."
+        "Maximum size of a client's telemetry push."
 }

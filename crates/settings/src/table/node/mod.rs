@@ -40,20 +40,20 @@ use crate::syntax::similar;
 impl ConfigGroup {
     /// All settings of nodes.
     pub const OF_NODES: &'static [ConfigGroup] = &[
-        ConfigGroup { title: "The node", keys: general::KEYS },
+        ConfigGroup { title: "Node", keys: general::KEYS },
         ConfigGroup { title: "Listeners and connections", keys: network::KEYS },
         ConfigGroup { title: "Controllers", keys: quorum::KEYS },
-        ConfigGroup { title: "Topics and their defaults", keys: topic_defaults::KEYS },
-        ConfigGroup { title: "Logs and their upkeep", keys: logs::KEYS },
+        ConfigGroup { title: "Topic defaults", keys: topic_defaults::KEYS },
+        ConfigGroup { title: "Log maintenance", keys: logs::KEYS },
         ConfigGroup { title: "Replication", keys: replication::KEYS },
         ConfigGroup { title: "Balancer", keys: balancer::KEYS },
-        ConfigGroup { title: "Groups and their offsets", keys: groups::KEYS },
+        ConfigGroup { title: "Groups and offsets", keys: groups::KEYS },
         ConfigGroup { title: "Share groups", keys: share_groups::KEYS },
         ConfigGroup { title: "Transactions", keys: transactions::KEYS },
         ConfigGroup { title: "Quotas and policies", keys: quotas::KEYS },
         ConfigGroup { title: "Security", keys: security::KEYS },
         ConfigGroup { title: "Tiered storage", keys: remote_storage::KEYS },
-        ConfigGroup { title: "The bucket", keys: bucket::KEYS },
+        ConfigGroup { title: "Object storage", keys: bucket::KEYS },
     ];
 }
 

@@ -3,17 +3,17 @@ use crate::table::*;
 settings! {
     OfNode:
     QUOTA_WINDOW_NUM: i32 = "quota.window.num", int(1), "11", AtStart, Live;
-        "Samples that clients' quotas are measured with."
+        "Number of sample windows for client quotas."
     QUOTA_WINDOW_SIZE_SECONDS: i32 = "quota.window.size.seconds", int(1), "1", AtStart, Live;
-        "Seconds that a sample of a client's quota covers."
+        "Length of a sample window for client quotas."
     CONTROLLER_QUOTA_WINDOW_NUM: i32 = "controller.quota.window.num", int(1), "11", AtStart, Live;
-        "Samples that quotas for creating and deleting topics are measured with."
+        "Number of sample windows for controller mutation quotas."
     CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS: i32 = "controller.quota.window.size.seconds", int(1), "1", AtStart, Live;
-        "Seconds that a sample of those quotas covers."
+        "Length of a sample window for controller mutation quotas."
     CLIENT_QUOTA_CALLBACK_CLASS: String = "client.quota.callback.class", CLASS, none, AtStart, Idle;
-        "Class that decides about clients' quotas."
+        "Class that determines client quotas."
     CREATE_TOPIC_POLICY_CLASS_NAME: String = "create.topic.policy.class.name", CLASS, none, AtStart, Idle;
-        "Class that may refuse new topics."
+        "Policy class that validates topic creation."
     ALTER_CONFIG_POLICY_CLASS_NAME: String = "alter.config.policy.class.name", CLASS, none, AtStart, Idle;
-        "Class that may refuse changes of settings."
+        "Policy class that validates configuration changes."
 }

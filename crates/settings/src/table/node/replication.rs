@@ -3,47 +3,49 @@ use crate::table::*;
 settings! {
     OfNode:
     REPLICA_LAG_TIME_MAX_MS: i64 = "replica.lag.time.max.ms", LONG, "30000", AtStart, Live;
-        "How long a follower may lag behind its leader before it leaves the in-sync replicas."
+        "How long a follower may lag behind its leader before it is removed from the ISR."
     REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS: i64 = "replica.high.watermark.checkpoint.interval.ms",
         LONG, "5000", AtStart, Live;
-        "Time between two notes of how far partitions are replicated. At least 50."
+        "Interval between high watermark checkpoints. At least 50."
     NUM_REPLICA_FETCHERS: i32 = "num.replica.fetchers", int(1), "1", NotYet, Idle;
-        "Threads that fetch from each other broker."
+        "Replica fetcher threads per source broker."
     NUM_REPLICA_ALTER_LOG_DIRS_THREADS: i32 = "num.replica.alter.log.dirs.threads", INT, none, AtStart, Live;
-        "Threads that move replicas between log directories. As many as there are directories unless set."
+        "Threads that move replicas between log directories. Defaults to the number of directories."
     REPLICA_FETCH_BACKOFF_MS: i32 = "replica.fetch.backoff.ms", int(0), "1000", AtStart, Idle;
-        "Pause of a follower after a failed fetch."
+        "Backoff of a follower after a failed fetch."
     REPLICA_FETCH_MAX_BYTES: i32 = "replica.fetch.max.bytes", int(0), "1048576", AtStart, Live;
-        "Old records that a leader sends to a follower that catches up before it waits for an acknowledgement, while clients write. More is faster and delays clients more."
+        "Maximum unacknowledged bytes that a leader sends to a lagging follower while clients produce. Higher values \
+         speed up catch-up but increase client latency."
     REPLICA_FETCH_MIN_BYTES: i32 = "replica.fetch.min.bytes", INT, "1", AtStart, Idle;
-        "Bytes that a leader waits for before it answers a follower."
+        "Bytes that a leader waits for before it responds to a follower."
     REPLICA_FETCH_RESPONSE_MAX_BYTES: i32 = "replica.fetch.response.max.bytes", int(0), "10485760", AtStart, Idle;
-        "Most bytes in one answer to a follower."
+        "Maximum size of a fetch response to a follower."
     REPLICA_FETCH_WAIT_MAX_MS: i32 = "replica.fetch.wait.max.ms", INT, "500", AtStart, Idle;
         "How long a leader lets a follower wait for new records."
     REPLICA_SOCKET_RECEIVE_BUFFER_BYTES: i32 = "replica.socket.receive.buffer.bytes", INT, "65536", AtStart, Idle;
         "Receive buffer of a follower's socket."
     REPLICA_SOCKET_TIMEOUT_MS: i32 = "replica.socket.timeout.ms", INT, "30000", AtStart, Idle;
-        "How long a follower waits for its leader's answer."
+        "How long a follower waits for its leader's response."
     REPLICA_SELECTOR_CLASS: String = "replica.selector.class", TEXT, none, AtStart, Live;
-        "With org.apache.kafka.common.replica.RackAwareReplicaSelector consumers read from a follower in their own rack (client.rack), else from leaders."
+        "Set to org.apache.kafka.common.replica.RackAwareReplicaSelector to enable follower fetching: consumers read \
+         from a replica in their client.rack."
     LEADER_REPLICATION_THROTTLED_RATE: i64 = "leader.replication.throttled.rate",
         long(0), "9223372036854775807", OnlyRunning, Live WhereSet;
-        "Bytes a second that a broker sends to throttled replicas that are not in sync."
+        "Maximum bytes per second that a broker sends to throttled out-of-sync replicas."
     FOLLOWER_REPLICATION_THROTTLED_RATE: i64 = "follower.replication.throttled.rate",
         long(0), "9223372036854775807", OnlyRunning, Live WhereSet;
-        "Bytes a second that a broker's own throttled replicas take in while they are not in sync."
+        "Maximum bytes per second that a broker's throttled out-of-sync replicas receive."
     REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND: i64 = "replica.alter.log.dirs.io.max.bytes.per.second",
         long(0), "9223372036854775807", OnlyRunning, Live WhereSet;
-        "Bytes a second for moving replicas between the log directories of a broker."
+        "Maximum rate for moving replicas between the log directories of a broker."
     REPLICATION_QUOTA_WINDOW_NUM: i32 = "replication.quota.window.num", int(1), "11", AtStart, Idle;
-        "Samples that throttled replication is measured with."
+        "Number of sample windows for replication throttles."
     REPLICATION_QUOTA_WINDOW_SIZE_SECONDS: i32 = "replication.quota.window.size.seconds", int(1), "1", AtStart, Idle;
-        "Seconds that a sample of throttled replication covers."
+        "Length of a sample window for replication throttles."
     ALTER_LOG_DIRS_REPLICATION_QUOTA_WINDOW_NUM: i32 = "alter.log.dirs.replication.quota.window.num",
         int(1), "11", AtStart, Idle;
-        "Samples that moves between log directories are measured with."
+        "Number of sample windows for throttling moves between log directories."
     ALTER_LOG_DIRS_REPLICATION_QUOTA_WINDOW_SIZE_SECONDS: i32 = "alter.log.dirs.replication.quota.window.size.seconds",
         int(1), "1", AtStart, Idle;
-        "Seconds that a sample of moves between log directories covers."
+        "Length of a sample window for throttling moves between log directories."
 }
