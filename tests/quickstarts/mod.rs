@@ -89,25 +89,25 @@ fn a_tutorial_that_names_zookeeper_works_line_by_line() {
 #[test]
 #[ignore = "needs Python and network namespaces"]
 fn wiki_edits_are_counted() {
-    follow("docs/quickstarts/wiki-edits.md");
+    follow("examples/wiki/README.md");
 }
 
 #[test]
 #[ignore = "needs Python and network namespaces"]
 fn recipes_raise_alerts() {
-    follow("docs/quickstarts/recipe-alerts.md");
+    follow("examples/recipes/README.md");
 }
 
 #[test]
 #[ignore = "needs Python and network namespaces"]
 fn riders_get_receipts() {
-    follow("docs/quickstarts/ride-hailing.md");
+    follow("examples/rides/README.md");
 }
 
 #[test]
 #[ignore = "needs Python and network namespaces"]
 fn people_are_invented() {
-    follow("docs/quickstarts/people.md");
+    follow("examples/people/README.md");
 }
 
 #[test]

@@ -31,7 +31,7 @@ fn completions_are_printed_for_each_shell() {
 fn settings_log_levels_and_features_are_changed() {
     let cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
     create_topic(&cluster, "1");
-    run_commands_of("Change settings", &cluster);
+    run_commands_of("operations.md", "Change settings", &cluster);
     for (kind, name, setting) in [
         ("topics", TOPIC, " retention.ms=3600000"),
         ("brokers", "1", " log.retention.ms=86400000"),
@@ -40,7 +40,7 @@ fn settings_log_levels_and_features_are_changed() {
         let describe = ["--describe", "--all", "--entity-type", kind, "--entity-name", name];
         wait_for_output(&cluster, "kafka-configs", &describe, setting);
     }
-    run_commands_of("Upgrade", &cluster);
+    run_commands_of("upgrading.md", "Rolling upgrade", &cluster);
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn a_throttled_move_is_cancelled_and_another_one_is_carried_out() {
     wait_for_output(&cluster, "kafka-reassign-partitions", &["--list"], "orders-0");
     run(&cluster, "kafka-reassign-partitions", &reassign(&["--cancel"]));
     wait_for_replicas(&cluster, &[1]);
-    run_commands_of("Move partitions", &cluster);
+    run_commands_of("operations.md", "Reassign partitions", &cluster);
     wait_for_output(&cluster, "kafka-reassign-partitions", &reassign(&["--verify"]), "is completed");
     wait_for_replicas(&cluster, &[2]);
     assert_eq!(values(&cluster).len(), 4);

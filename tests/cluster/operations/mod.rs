@@ -1,4 +1,4 @@
-//! The procedures of `docs/operations.md`. Where the page shows commands, those are run.
+//! The operating procedures of the manual. Where a page shows commands, those are run.
 //!
 //! These are tested elsewhere:
 //!
@@ -11,7 +11,7 @@
 //! | a lost disk, lost metadata logs | `cluster::wiped` |
 //! | another address, a lost machine | `cluster::formation::a_voter_*` |
 //! | remove a controller by request | `cluster::voters` |
-//! | when something is wrong | `cluster::{mistakes, formation, identity, full_disk, failed_directories}`, `disk_faults` |
+//! | troubleshooting | `cluster::{mistakes, formation, identity, full_disk, failed_directories}`, `disk_faults` |
 
 mod changes;
 mod repairs;
@@ -24,18 +24,18 @@ use raftsman_testkit::{PATIENCE, ProcessCluster, raftsman_binary, read_log, repo
 
 const TOPIC: &str = "orders";
 
-/// Runs the commands of Kafka's tools that a section of the page shows.
-fn run_commands_of(section: &str, cluster: &ProcessCluster) {
-    let page = std::fs::read_to_string(repository().join("docs/operations.md")).expect("the page can be read");
+/// Runs the commands of Kafka's tools that a section of a page in `docs/` shows.
+fn run_commands_of(page: &str, section: &str, cluster: &ProcessCluster) {
+    let page = std::fs::read_to_string(repository().join("docs").join(page)).expect("the page can be read");
     let text = page.split("\n## ").find(|text| text.starts_with(section)).expect("the page has the section");
     let code = text.split("```").skip(1).step_by(2).collect::<String>().replace("\\\n", " ");
-    let commands: Vec<&str> = code.lines().filter(|line| line.contains(".sh --bootstrap-server ")).collect();
+    let commands: Vec<&str> = code.lines().filter(|line| line.starts_with("raftsman kafka-")).collect();
     assert!(!commands.is_empty(), "{section} shows no command");
     let plan = cluster.nodes[0].directory().join("moves.json").display().to_string();
     for command in commands {
         let words = command.split_whitespace().map(|word| word.trim_matches('\''));
         let words: Vec<&str> = words.map(|word| if word == "moves.json" { &plan } else { word }).collect();
-        run(cluster, words[0].trim_start_matches("bin/").trim_end_matches(".sh"), &words[3..]);
+        run(cluster, words[1], &words[4..]);
     }
 }
 

@@ -28,7 +28,7 @@ fn wait_for_answer(probe: SocketAddr, path: &str, text: &str) {
 fn a_killed_node_is_reported_by_the_others_and_is_ready_when_it_has_caught_up() {
     let (mut cluster, probes) = start_with_probes();
     create_topic(&cluster, "1:2:3");
-    run_commands_of("Limit the speed of catching up", &cluster);
+    run_commands_of("operations.md", "Throttle replication", &cluster);
     set_rate(&cluster, 1);
     produce_much(&cluster);
     cluster.tools().wait_until_in_sync(TOPIC, 3);
