@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftsman_types::WallTime;
 
 /// A record on its way to a topic.
 #[derive(Debug, Clone, Default)]
@@ -51,6 +52,5 @@ pub struct ConsumerRecord {
 
 /// The timestamp of a record that is written now.
 pub(crate) fn now_ms() -> i64 {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-    since.map_or(0, |since| since.as_millis() as i64)
+    WallTime::from(std::time::SystemTime::now()).0
 }

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use raftsman_types::Backoff;
 use tokio::time::Instant;
 
 use crate::{ClientError, ClientOptions};
@@ -10,15 +11,15 @@ pub(crate) struct Retry {
     started: Instant,
     deadline: Instant,
     next: Duration,
-    longest: Duration,
+    backoff: Backoff,
 }
 
 impl Retry {
     /// Tries for as long as `timeout`.
     pub fn new(options: &ClientOptions, timeout: Duration) -> Retry {
         let started = Instant::now();
-        let (next, longest) = (options.retry_backoff, options.retry_backoff_max);
-        Retry { started, deadline: started + timeout, next, longest }
+        let backoff = Backoff { initial: options.retry_backoff, max: options.retry_backoff_max };
+        Retry { started, deadline: started + timeout, next: backoff.initial, backoff }
     }
 
     /// When the call gives up.
@@ -41,7 +42,7 @@ impl Retry {
             return Err(ClientError::TimedOut { ms, what: why() });
         }
         tokio::time::sleep_until((Instant::now() + self.next).min(self.deadline)).await;
-        self.next = (self.next * 2).min(self.longest);
+        self.next = self.backoff.after(self.next);
         Ok(())
     }
 }

@@ -1,10 +1,15 @@
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::sync::LazyLock;
+use std::time::{Duration, Instant, SystemTime};
 
-use raftsman_types::WallTime;
+use raftsman_types::{MonotonicTime, WallTime};
+
+pub(crate) fn monotonic_time() -> MonotonicTime {
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    MonotonicTime::from_start(START.elapsed())
+}
 
 pub(crate) fn wall_time() -> WallTime {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    WallTime(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
+    SystemTime::now().into()
 }
 
 /// Zero for a time that has passed.

@@ -1,13 +1,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
 
 use parking_lot::Mutex;
 use raftsman_types::Counter;
 
 use crate::dispatcher::Peer;
-use crate::log_rate::LogRate;
+use crate::log_rate::SharedLogLimiter;
 
 /// What the network threads count, by listener.
 #[derive(Debug, Default)]
@@ -80,8 +79,8 @@ pub(crate) struct OfPreviousProtocol(Arc<ListenerMetrics>);
 impl OfPreviousProtocol {
     /// Also logs the address, so that operators find the clients that they have missed.
     pub(crate) fn count(metrics: &Arc<ListenerMetrics>, peer: &Peer) -> OfPreviousProtocol {
-        static RATE: LogRate = LogRate::new(10);
-        if RATE.permit(Instant::now()).is_some() {
+        static RATE: SharedLogLimiter = SharedLogLimiter::new(10);
+        if RATE.admit().is_some() {
             tracing::info!(client = %peer.address, listener = %peer.listener, "a connection uses the previous protocol");
         }
         metrics.of_previous_protocol.fetch_add(1, Ordering::Relaxed);

@@ -12,9 +12,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_metadata::{MetadataImage, QuotaKind};
-use raftsman_types::{Caller, MonotonicTime};
+use raftsman_types::{Caller, LogLimiter, MonotonicTime};
 
-use crate::bucket::TokenBucket;
 use crate::meter::{Meter, Quota, Throttled};
 use crate::precedence::{self, Match, Subject};
 use crate::rate::Window;
@@ -30,13 +29,14 @@ const SWEEP: Duration = Duration::from_secs(60);
 const SHOWN_MAX: usize = 100;
 /// Stands for the names that found no room.
 const OTHERS: &str = "<others>";
-const LOG_LINES_PER_SECOND: f64 = 1.0;
+/// One line per second, averaged over the default quota window.
+const LOG_LIMITER: LogLimiter = LogLimiter::new(11, Duration::from_secs(11));
 
 #[derive(Debug)]
 pub struct Meters {
     window: Window,
     tables: Mutex<BTreeMap<QuotaKind, Tables>>,
-    log_lines: Mutex<TokenBucket>,
+    log_lines: Mutex<LogLimiter>,
 }
 
 /// The meters of one kind. Client ids have their own table, so that invented ones leave room for
@@ -55,7 +55,7 @@ struct Table {
 
 impl Meters {
     pub fn new(window: Window) -> Meters {
-        Meters { window, tables: Mutex::default(), log_lines: Mutex::default() }
+        Meters { window, tables: Mutex::default(), log_lines: Mutex::new(LOG_LIMITER) }
     }
 
     /// The quota of this kind that applies to a caller. Usage outlasts a change of the limit.
@@ -78,12 +78,7 @@ impl Meters {
     /// were not throttled lately, and few others have been logged.
     pub fn count_pause(&self, now: MonotonicTime, quota: &Quota, pause: Duration) -> Option<Throttled> {
         let begun = quota.count_pause(now, pause)?;
-        let (mut lines, window) = (self.log_lines.lock(), Window::default());
-        if lines.balance(window, now, LOG_LINES_PER_SECOND).tokens < 1.0 {
-            return None;
-        }
-        lines.spend(window, now, LOG_LINES_PER_SECOND, 1.0);
-        Some(begun)
+        self.log_lines.lock().admit(now).map(|_| begun)
     }
 
     /// The meters that were throttled last, within the past hour.

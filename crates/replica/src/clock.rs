@@ -1,4 +1,4 @@
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Instant, SystemTime};
 
 use raftsman_types::{MonotonicTime, WallTime};
 
@@ -29,7 +29,6 @@ impl Clock for SystemClock {
     }
 
     fn wall(&self) -> WallTime {
-        let since = SystemTime::now().duration_since(UNIX_EPOCH);
-        WallTime(since.map_or(0, |d| i64::try_from(d.as_millis()).unwrap_or(i64::MAX)))
+        SystemTime::now().into()
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition};
+use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, listed_of, plural};
 use tracing::Level;
 
 /// An incident is logged when it has not happened again for this long.
@@ -164,9 +164,7 @@ impl IncidentCount {
     }
 
     fn partitions(&self) -> String {
-        let (plural, more) =
-            (if self.count == 1 { "" } else { "s" }, if self.count > EXAMPLES_MAX { ", …" } else { "" });
-        format!("{} partition{plural} ({}{more})", self.count, self.examples.join(", "))
+        format!("{} partition{} ({})", self.count, plural(self.count), listed_of(&self.examples, self.count))
     }
 }
 

@@ -29,7 +29,6 @@ mod contact;
 mod description;
 mod disk;
 mod incidents;
-mod log_interval;
 mod manager;
 mod metered_bucket;
 mod metrics;

@@ -9,7 +9,7 @@ pub struct Findings {
 }
 
 /// How many names a sentence lists.
-const NAMED_MAX: usize = 5;
+pub(crate) const NAMED_MAX: usize = 5;
 
 impl Findings {
     pub fn extend(&mut self, other: Findings) {
@@ -20,15 +20,5 @@ impl Findings {
     /// The obstacles in one line, if there are any.
     pub fn refusal(&self) -> Option<String> {
         (!self.obstacles.is_empty()).then(|| self.obstacles.join(". "))
-    }
-}
-
-/// `a, b, c, d, e and 3 more`.
-pub(crate) fn listed(names: impl IntoIterator<Item = impl ToString>) -> String {
-    let mut names = names.into_iter();
-    let first: Vec<String> = names.by_ref().take(NAMED_MAX).map(|name| name.to_string()).collect();
-    match names.count() {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
     }
 }

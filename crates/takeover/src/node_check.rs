@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftsman_metadata::{ConfigResourceType, StaticSettings};
 use raftsman_protocol::Str;
 use raftsman_settings::{BrokerConfigScope, DynamicBrokerConfig, node};
-use raftsman_types::{BrokerId, DirectoryId};
+use raftsman_types::{BrokerId, DirectoryId, listed};
 
 use crate::Findings;
-use crate::findings::listed;
+use crate::findings::NAMED_MAX;
 use crate::import::{RETIRED_IN_KAFKA_4, is_protective};
 use crate::kraft::{KafkaMetadata, level};
 
@@ -103,7 +103,7 @@ fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
     (!keys.is_empty()).then(|| {
         format!(
             "kafka-configs has set {} for broker {}, which only its file can do here: write the same into server.properties",
-            listed(keys),
+            listed(keys, NAMED_MAX),
             node.node_id
         )
     })
@@ -156,6 +156,7 @@ pub fn missing_directories(
     let registered = &kafka.brokers.get(&broker)?.log_dirs;
     let mut missing = listed(
         registered.iter().filter(|id| !directories.contains(&DirectoryId(**id))).map(|id| format!("directory.id={id}")),
+        NAMED_MAX,
     );
     // Before Kafka 3.7 directories have no ids.
     if registered.is_empty() {
@@ -163,7 +164,10 @@ pub fn missing_directories(
             kafka.topics.values().flat_map(|topic| topic.partitions.values().map(move |it| (topic.name.as_str(), it)));
         let in_sync =
             partitions.filter(|(_, it)| it.isr.contains(&broker.0)).map(|(topic, it)| (topic, it.partition_id));
-        missing = listed(in_sync.filter(|at| !replicas.contains(at)).map(|(topic, index)| format!("{topic}-{index}")));
+        missing = listed(
+            in_sync.filter(|at| !replicas.contains(at)).map(|(topic, index)| format!("{topic}-{index}")),
+            NAMED_MAX,
+        );
     }
     (!missing.is_empty()).then(|| {
         format!(

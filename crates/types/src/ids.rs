@@ -60,6 +60,13 @@ uuid_newtype!(
     /// one.
     DirectoryId
 );
+
+impl DirectoryId {
+    /// Kafka's reserved id for the directory of a lost replica. No broker has it, so other replicas
+    /// are elected first.
+    pub const LOST: DirectoryId = DirectoryId(Uuid(2_u128.to_be_bytes()));
+}
+
 uuid_newtype!(
     /// Random for each start of a broker process, to distinguish two processes with the same
     /// `node.id`.

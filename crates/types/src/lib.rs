@@ -3,27 +3,35 @@
 //!
 //! The crate does no I/O and reads no clock. A type belongs here only if two crates use it.
 
+mod backoff;
 mod caller;
 mod counter;
 mod epochs;
 mod error_code;
 mod ids;
+mod log_limiter;
 mod pause;
 mod scram;
+mod text;
 mod time;
 mod topic;
 mod uuid;
+mod wait_log;
 
+pub use backoff::Backoff;
 pub use caller::{Caller, Principal};
 pub use counter::{Counter, Histogram};
 pub use epochs::{BrokerEpoch, LeaderEpoch, PartitionEpoch, ProducerEpoch};
 pub use error_code::ErrorCode;
 pub use ids::{BrokerId, DirectoryId, IncarnationId, ProducerId, TopicId};
+pub use log_limiter::{LogKey, LogLimiter};
 pub use pause::PauseDetector;
 pub use scram::{ScramCredential, ScramMechanism};
+pub use text::{listed, listed_of, plural};
 pub use time::{MonotonicTime, WallTime};
 pub use topic::{InvalidTopicName, TopicIdPartition, TopicPartition, is_internal_topic, validate_topic_name};
 pub use uuid::{ParseUuidError, Uuid};
+pub use wait_log::WaitLog;
 
 /// A position in a partition's log. As in Kafka, `-1` means "none" on the wire and in files.
 pub type Offset = i64;

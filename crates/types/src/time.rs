@@ -1,5 +1,5 @@
 use std::ops::{Add, Sub};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
@@ -51,3 +51,11 @@ impl Sub<Duration> for MonotonicTime {
 /// for sessions or timeouts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct WallTime(pub i64);
+
+/// Times before 1970 become 0.
+impl From<SystemTime> for WallTime {
+    fn from(time: SystemTime) -> WallTime {
+        let since_epoch = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+        WallTime(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX))
+    }
+}

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::RealFs;
-use raftsman_metadata::{BrokerRegistration, Listener, MetadataDelta, MetadataImage};
+use raftsman_metadata::{Listener, MetadataDelta, MetadataImage};
 use raftsman_net::listener::{Acceptor, serve_broker};
 use raftsman_net::{Mechanism, NetworkThreads};
 use raftsman_types::{BrokerEpoch, IncarnationId, Uuid};
@@ -226,8 +226,7 @@ pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
     let (set_current, is_current) = watch::channel(false);
     let (mut images, standing) = (state.metadata.subscribe(), state.standing.clone());
     tokio::spawn(async move {
-        let is_own = |broker: &Arc<BrokerRegistration>| broker.incarnation == standing.incarnation;
-        if images.wait_for(|image| image.brokers.get(&standing.node_id).is_some_and(is_own)).await.is_ok() {
+        if images.wait_for(|image| standing.is_registered_in(image)).await.is_ok() {
             set_current.send_replace(true);
         }
     });

@@ -74,7 +74,7 @@ impl Registration {
             // The controller has already been told about damaged replicas, and they may have been
             // repaired since.
             damaged: if again { all(&missing.gone) } else { self.damaged.iter().map(|at| (*at).into()).collect() },
-            missing: all(&missing.never_made),
+            missing: all(&missing.unconfirmed),
             durability: pb::Durability::from(self.durability).into(),
             is_cordoned: self.is_cordoned,
         }

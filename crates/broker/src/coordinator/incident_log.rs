@@ -1,14 +1,15 @@
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
 use raftsman_coordinator::Incident;
-use raftsman_types::MonotonicTime;
+use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
 
 /// Lines of one kind are limited for this long after the first. Then the rest is summed up.
 const WINDOW: Duration = Duration::from_secs(10);
 /// The most lines of one kind in a window, and the most of them about one name.
-const LINES_MAX: usize = 20;
-const LINES_PER_NAME_MAX: usize = 3;
+const LINES_MAX: u32 = 20;
+const LINES_PER_NAME_MAX: u32 = 3;
 
 /// A line for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,25 +55,22 @@ pub(super) struct IncidentLog {
 
 #[derive(Debug)]
 struct Window {
-    ends: MonotonicTime,
-    /// The name of each line that was logged.
-    names: Vec<String>,
+    limiter: LogLimiter,
     /// How many were left out, and the last of them.
-    left_out: Option<(u64, Line)>,
+    skipped: Option<(u64, Line)>,
 }
 
 impl IncidentLog {
-    /// Returns the lines to log now: this one if there is room for it, after summaries that are due.
+    /// Returns the lines to log now: this one if it is within the limits, after summaries that are due.
     pub fn admit(&mut self, now: MonotonicTime, line: Line) -> Vec<Line> {
         let mut lines = self.summaries(now);
-        let window =
-            self.windows.entry(line.kind).or_insert(Window { ends: now + WINDOW, names: Vec::new(), left_out: None });
-        let of_name = window.names.iter().filter(|name| **name == line.name).count();
-        if window.names.len() < LINES_MAX && of_name < LINES_PER_NAME_MAX {
-            window.names.push(line.name.clone());
+        let new = Window { limiter: LogLimiter::new(LINES_MAX, WINDOW), skipped: None };
+        let window = self.windows.entry(line.kind).or_insert(new);
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(&line.name);
+        if window.limiter.admit_keyed(now, &[LogKey { hash, lines_max: LINES_PER_NAME_MAX }]).is_some() {
             lines.push(line);
         } else {
-            window.left_out = Some((window.left_out.as_ref().map_or(0, |(count, _)| *count) + 1, line));
+            window.skipped = Some((window.skipped.as_ref().map_or(0, |(count, _)| *count) + 1, line));
         }
         lines
     }
@@ -81,18 +79,18 @@ impl IncidentLog {
     pub fn summaries(&mut self, now: MonotonicTime) -> Vec<Line> {
         let mut lines = Vec::new();
         self.windows.retain(|kind, window| {
-            if let Some((count, last)) = window.left_out.take_if(|_| window.ends <= now) {
+            if let Some((count, last)) = window.skipped.take_if(|_| window.limiter.period_end() <= now) {
                 let text = format!("{kind}: {count} more within {} s; the last: {}", WINDOW.as_secs(), last.text);
                 lines.push(Line { text, ..last });
             }
-            window.ends > now
+            window.limiter.period_end() > now
         });
         lines
     }
 
     /// When the next summary is due.
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
-        self.windows.values().filter(|window| window.left_out.is_some()).map(|window| window.ends).min()
+        self.windows.values().filter(|window| window.skipped.is_some()).map(|window| window.limiter.period_end()).min()
     }
 }
 

@@ -1,6 +1,6 @@
 //! What the leader of `_schemas` does for all brokers: it reads the log, and decides what is written.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use raftsman_records::{BatchBuilder, Compression};
@@ -9,7 +9,7 @@ use raftsman_replica::{
 };
 use raftsman_rpc::schemas::{Position, ReadReply};
 use raftsman_schemas::registry::{Decision, Record, Response, TOPIC};
-use raftsman_types::{Caller, LeaderEpoch, TopicIdPartition};
+use raftsman_types::{Caller, LeaderEpoch, TopicIdPartition, WallTime};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::topic::{self, Location};
@@ -135,7 +135,7 @@ impl SchemaService {
 }
 
 fn batch_of(records: &[Record]) -> Bytes {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64);
+    let now = WallTime::from(SystemTime::now()).0;
     let mut batch = BatchBuilder::new(Compression::None);
     for record in records {
         batch.append(now, Some(&record.key), record.value.as_deref(), &[]);

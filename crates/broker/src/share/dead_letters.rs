@@ -17,7 +17,7 @@ use raftsman_protocol::{Records, Str};
 use raftsman_records::{BatchBuilder, Compression, Record, RecordHeader, split_batches};
 use raftsman_replica::{Clock, FetchError, FetchRead, Isolation};
 use raftsman_settings::{group, node, topic};
-use raftsman_types::{BrokerId, Caller, ErrorCode, LeaderEpoch, Offset};
+use raftsman_types::{Backoff, BrokerId, Caller, ErrorCode, LeaderEpoch, Offset};
 
 use super::Driver;
 use crate::config::BrokerConfig;
@@ -29,8 +29,7 @@ const PRODUCE_VERSION: i16 = 12;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How long metadata of a new topic is waited for.
 const CREATION: Duration = Duration::from_secs(5);
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(100), max: Duration::from_secs(5) };
 /// About how much is read and written at a time.
 const PORTION_BYTES: usize = 1 << 20;
 
@@ -182,7 +181,7 @@ fn name_of(image: &MetadataImage, driver: &Driver) -> String {
 impl Driver {
     /// Writes all dead letters and finishes them. Those that cannot be written because of settings are given up, as in Kafka.
     pub(super) async fn archive(self: Arc<Self>) {
-        let mut pause = FIRST_PAUSE;
+        let mut pause = BACKOFF.initial;
         while let Some((letters, change)) = self.next_dead_letters() {
             if self.is_lost() || !self.is_leader() {
                 return;
@@ -194,7 +193,7 @@ impl Driver {
             let (group, partition) = (&self.key.group, self.at);
             let (last, written) = self.write(&letters).await;
             match written {
-                Ok(()) => pause = FIRST_PAUSE,
+                Ok(()) => pause = BACKOFF.initial,
                 Err(DeadLetterError::ForGood(reason)) => {
                     let first = letters.first;
                     tracing::error!(%group, %partition, first, last, "records are given up without a dead letter: {reason}");
@@ -202,7 +201,7 @@ impl Driver {
                 Err(DeadLetterError::ForNow(reason)) => {
                     tracing::warn!(%group, %partition, "dead letters have to wait: {reason}");
                     tokio::time::sleep(pause).await;
-                    pause = (pause * 2).min(LONGEST_PAUSE);
+                    pause = BACKOFF.after(pause);
                     continue;
                 }
             }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage};
-use raftsman_types::{MonotonicTime, WallTime};
+use raftsman_types::MonotonicTime;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -228,8 +228,7 @@ impl Driver {
         let now = self.now();
         let Some(actor) = &mut self.actor else { return };
         let mut effects = std::mem::take(&mut self.effects);
-        let since_1970 = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        actor.set_wall_time(WallTime(i64::try_from(since_1970.as_millis()).unwrap_or(i64::MAX)));
+        actor.set_wall_time(SystemTime::now().into());
         actor.step(now, event, &mut effects);
         for effect in effects.drain(..) {
             self.carry_out(effect);

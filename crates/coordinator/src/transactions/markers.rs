@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use raftsman_protocol::Str;
-use raftsman_types::ErrorCode;
+use raftsman_types::{Backoff, ErrorCode};
 
 use super::activity::MarkerProgress;
 use super::deferred::RETRY_BACKOFF;
@@ -10,16 +10,15 @@ use super::serve::Current;
 use super::{Call, Markers, Partition, Status, TopicIds, Transaction, Transactions, Turn};
 use crate::runtime::TransactionEnd;
 
-/// The first pause before markers are asked for again. It doubles each time.
-const FIRST_PAUSE: Duration = Duration::from_millis(20);
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+/// The delay before a failed write of markers is retried.
+const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(20), max: Duration::from_secs(1) };
 
 impl Transactions {
     /// Requests the markers, once the log has the transaction's outcome.
     pub(super) fn ask_for_markers(&mut self, turn: &mut Turn<'_>, id: &Str, ending: &Transaction, end: TransactionEnd) {
-        let again_at = Some(turn.now.monotonic + LONGEST_PAUSE);
+        let again_at = Some(turn.now.monotonic + BACKOFF.max);
         self.activity(id).markers =
-            Some(MarkerProgress { left: None, again_at, pause: FIRST_PAUSE, awaits_record: true });
+            Some(MarkerProgress { left: None, again_at, pause: BACKOFF.initial, awaits_record: true });
         turn.call_if_written(markers(id, ending, end, None));
     }
 
@@ -42,7 +41,7 @@ impl Transactions {
         }
         turn.call(markers(id, ending, end, left.as_ref()));
         let last_pause = self.activity(id).markers.as_ref().map(|markers| markers.pause);
-        let pause = last_pause.map_or(FIRST_PAUSE, |pause| pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
+        let pause = BACKOFF.after(last_pause.unwrap_or_default());
         self.activity(id).markers = Some(MarkerProgress { left, again_at: None, pause, awaits_record: false });
     }
 
@@ -79,7 +78,7 @@ impl Transactions {
     /// Records that all markers are written. If the log refuses that, the timer tries again.
     pub(super) fn end(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, end: TransactionEnd) {
         if let Some(markers) = &mut self.activity(id).markers {
-            markers.again_at = Some(turn.now.monotonic + LONGEST_PAUSE);
+            markers.again_at = Some(turn.now.monotonic + BACKOFF.max);
         }
         if let Some(ending) = current.clone() {
             self.write(turn, id, current, ending.ended(end, turn.now.wall));

@@ -1,11 +1,12 @@
 //! The latest events, and a signal for pages that wait for the next one.
 
 use std::collections::VecDeque;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 use raftsman_broker::cluster::{MetadataCache, Standing};
 use raftsman_replica::ReplicaManager;
+use raftsman_types::WallTime;
 use serde::Serialize;
 use tokio::sync::watch;
 
@@ -99,8 +100,7 @@ impl Feed {
 }
 
 pub(super) fn now_ms() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+    WallTime::from(SystemTime::now()).0
 }
 
 #[cfg(test)]

@@ -1,19 +1,21 @@
 //! The HTTP/1.1 client. Each request opens a connection to the URL's own host: no proxy is used and
 //! no redirect is followed.
 
+use std::error::Error;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
-use hyper::header::{HOST, USER_AGENT};
-use hyper::{Method, Request, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
+use hyper::{Method, StatusCode, Uri};
 use raftsman_tls::{ClientTls, Side, TlsSettings, explain_io};
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
+use reqwest::{Client, RequestBuilder, redirect};
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto};
+use tower::util::MapResponseLayer;
 
 use super::dialer::DIALER;
 use crate::root_cause;
@@ -30,18 +32,19 @@ pub struct HttpClient {
 
 #[derive(Debug, Clone, Copy)]
 pub struct HttpLimits {
+    /// Includes the TLS handshake.
     pub connect_timeout: Duration,
-    /// For the handshake, the request and the whole answer together.
+    /// For the request and the complete response together.
     pub read_timeout: Duration,
     pub answer_bytes: usize,
 }
 
-/// Why a request has no answer.
+/// Why a request got no response.
 #[derive(Debug, thiserror::Error)]
 #[error("{text}")]
 pub struct HttpError {
     text: String,
-    /// Whether TLS was the cause, so that the same request would fail again.
+    /// Whether a retry would fail too, as after a TLS error.
     pub is_final: bool,
 }
 
@@ -84,73 +87,135 @@ impl HttpClient {
         headers: &[(&str, &str)],
         body: Option<Bytes>,
     ) -> Result<(StatusCode, Bytes), HttpError> {
-        let uri = &self.uri;
-        let target = match (below, uri.query()) {
-            ("", None) => uri.path().to_owned(),
-            ("", Some(query)) => format!("{}?{query}", uri.path()),
-            _ => format!("{}{below}", uri.path().trim_end_matches('/')),
+        // URL normalization would send the request to another resource.
+        if below.split(['/', '?']).any(|segment| matches!(segment, "." | "..")) {
+            return Err(HttpError { text: "a name in a URL cannot be . or ..".to_owned(), is_final: true });
+        }
+        let url = match below {
+            "" => self.uri.to_string(),
+            _ => format!("{}{below}", self.to_string().trim_end_matches('/')),
         };
-        let builder = Request::builder()
-            .method(if body.is_some() { Method::POST } else { Method::GET })
-            .uri(target)
-            .header(HOST, uri.authority().map_or("", |authority| authority.as_str()))
-            .header(USER_AGENT, "raftsman");
-        let builder = headers.iter().fold(builder, |builder, (name, value)| builder.header(*name, *value));
-        let answered = match builder.body(Full::new(body.unwrap_or_default())) {
-            Ok(request) => self.connect_and_send(request).await,
-            Err(error) => Err(io::Error::other(error)),
+        let connected = Arc::new(Notify::new());
+        let method = if body.is_some() { Method::POST } else { Method::GET };
+        let request = self.client(connected.clone())?.request(method, url).body(body.unwrap_or_default());
+        let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+        // reqwest's own timeouts cannot start when the connection is established.
+        let HttpLimits { connect_timeout, read_timeout, answer_bytes } = self.limits;
+        let timed_out = async {
+            if timeout(connect_timeout, connected.notified()).await.is_err() {
+                return format!("no connection within {} ms", connect_timeout.as_millis());
+            }
+            sleep(read_timeout).await;
+            format!("no response within {} ms", read_timeout.as_millis())
         };
-        answered.map_err(|error| match explain_io(&error, Side::Client) {
-            Some(text) => HttpError { text, is_final: true },
-            None => HttpError { text: root_cause(&error), is_final: false },
-        })
+        tokio::select! {
+            response = exchange(request, answer_bytes) => response,
+            text = timed_out => Err(HttpError { text, is_final: false }),
+        }
     }
 
-    async fn connect_and_send(&self, request: Request<Full<Bytes>>) -> io::Result<(StatusCode, Bytes)> {
-        let HttpLimits { connect_timeout, read_timeout, answer_bytes } = self.limits;
-        let late = |what: &str, limit: Duration| io::Error::other(format!("no {what} within {} ms", limit.as_millis()));
-        let host = self.uri.host().unwrap_or_default().trim_matches(['[', ']']);
-        let port = self.uri.port_u16().unwrap_or(if self.tls.is_some() { 443 } else { 80 });
-        let connected = timeout(connect_timeout, DIALER.connect(host, port)).await;
-        let stream = connected.map_err(|_| late("connection", connect_timeout))??;
-        let answered = timeout(read_timeout, async {
-            let Some(tls) = &self.tls else { return exchange(stream, request, answer_bytes).await };
-            let name = tls.server_name(host).map_err(io::Error::other)?;
-            exchange(TlsConnector::from(tls.config()).connect(name, stream).await?, request, answer_bytes).await
-        });
-        answered.await.map_err(|_| late("answer", read_timeout))?
+    /// A client for one request, because callers use different runtimes.
+    fn client(&self, connected: Arc<Notify>) -> Result<Client, HttpError> {
+        let tls = match &self.tls {
+            Some(tls) => ClientConfig::clone(&tls.config()),
+            // reqwest needs a TLS configuration even for http. This one trusts no server.
+            #[allow(deprecated, reason = "ring has no post-quantum algorithms, which plain http does not need")]
+            None => ClientConfig::builder_with_provider(Arc::new(crypto::ring::default_provider()))
+                .with_safe_default_protocol_versions()
+                .map_err(|error| HttpError { text: error.to_string(), is_final: true })?
+                .with_root_certificates(RootCertStore::empty())
+                .with_no_client_auth(),
+        };
+        let builder = Client::builder()
+            .user_agent("raftsman")
+            .tls_backend_preconfigured(tls)
+            .dns_resolver(Resolver)
+            .no_proxy()
+            .redirect(redirect::Policy::none())
+            .http1_only()
+            .connector_layer(MapResponseLayer::new(move |connection| {
+                connected.notify_one();
+                connection
+            }));
+        Ok(builder.build()?)
     }
 }
 
-async fn exchange(
-    stream: impl AsyncRead + AsyncWrite + Unpin,
-    request: Request<Full<Bytes>>,
-    answer_bytes: usize,
-) -> io::Result<(StatusCode, Bytes)> {
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
-    let answer = async move {
-        let (head, body) = sender.send_request(request).await.map_err(io::Error::other)?.into_parts();
-        match Limited::new(body, answer_bytes).collect().await {
-            Ok(body) => Ok((head.status, body.to_bytes())),
-            Err(error) if error.is::<LengthLimitError>() => {
-                Err(io::Error::other(format!("the answer has more than {answer_bytes} bytes")))
-            }
-            Err(error) => Err(io::Error::other(error)),
+async fn exchange(request: RequestBuilder, bytes_max: usize) -> Result<(StatusCode, Bytes), HttpError> {
+    let (mut response, mut body) = (request.send().await?, Vec::new());
+    while let Some(chunk) = response.chunk().await? {
+        if body.len() + chunk.len() > bytes_max {
+            return Err(HttpError { text: format!("the response exceeds {bytes_max} bytes"), is_final: false });
         }
-    };
-    let mut answer = std::pin::pin!(answer);
-    // A connection that has ended may have delivered the answer. If not, the answer is its error.
-    tokio::select! {
-        answer = &mut answer => return answer,
-        _ = connection => {}
+        body.extend_from_slice(&chunk);
     }
-    answer.await
+    Ok((response.status(), body.into()))
+}
+
+/// Keeps slow DNS lookups off the runtime's blocking threads.
+struct Resolver;
+
+impl Resolve for Resolver {
+    fn resolve(&self, name: Name) -> Resolving {
+        Box::pin(async move {
+            let addresses = DIALER.resolve(name.as_str()).await?;
+            Ok(Box::new(addresses.into_iter().map(|ip| SocketAddr::new(ip, 0))) as Addrs)
+        })
+    }
+}
+
+impl From<reqwest::Error> for HttpError {
+    fn from(error: reqwest::Error) -> HttpError {
+        match explain_tls(&error) {
+            Some(text) => HttpError { text, is_final: true },
+            None => HttpError { text: root_cause(&error.without_url()), is_final: false },
+        }
+    }
+}
+
+fn explain_tls(error: &(dyn Error + 'static)) -> Option<String> {
+    match error.downcast_ref::<io::Error>() {
+        // `source` would skip the error that an `io::Error` wraps.
+        Some(error) => explain_io(error, Side::Client).or_else(|| explain_tls(error.get_ref()?)),
+        None => explain_tls(error.source()?),
+    }
 }
 
 /// The URL without its query, which may hold a key.
 impl fmt::Display for HttpClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.uri.to_string().split('?').next().unwrap_or_default())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    use super::*;
+
+    const LONG: Duration = Duration::from_secs(600);
+
+    async fn get(response: &'static str, read_timeout: Duration) -> Result<(u16, Bytes), String> {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://localhost:{}", listener.local_addr().unwrap().port());
+        tokio::spawn(async move {
+            let (mut socket, _) = listener.accept().await?;
+            socket.read_u8().await?;
+            socket.write_all(response.as_bytes()).await?;
+            socket.read_to_end(&mut Vec::new()).await
+        });
+        let limits = HttpLimits { connect_timeout: LONG, read_timeout, answer_bytes: 2 };
+        let sent = HttpClient::new(&url, "test", |_| None, limits)?.send("/a", &[], None).await;
+        sent.map(|(status, body)| (status.as_u16(), body)).map_err(|error| error.text)
+    }
+
+    #[tokio::test]
+    async fn responses_are_limited_and_redirects_are_not_followed() {
+        let redirect = "HTTP/1.1 302 Found\r\nlocation: /b\r\ncontent-length: 2\r\n\r\nab";
+        assert_eq!(get(redirect, LONG).await, Ok((302, "ab".into())));
+        assert_eq!(get("HTTP/1.1 200 OK\r\n\r\nabc", LONG).await.unwrap_err(), "the response exceeds 2 bytes");
+        let stalled = get("HTTP/1.1 200 OK\r\n\r\na", Duration::from_millis(50)).await;
+        assert_eq!(stalled.unwrap_err(), "no response within 50 ms");
     }
 }

@@ -7,6 +7,7 @@ use std::{fmt, io};
 use bytes::Bytes;
 use hyper::StatusCode;
 use raftsman_sasl::TokenRequest;
+use raftsman_types::Backoff;
 use tokio::time::sleep;
 
 use super::http::{HttpClient, HttpLimits, NO_URL};
@@ -111,7 +112,7 @@ impl Provider {
         Err(if is_passing { self.unavailable(why) } else { self.unusable(why) })
     }
 
-    /// Blocks until `attempt` has succeeded, has failed for good, or the patience has ended. It may
+    /// Blocks until `attempt` has succeeded, has failed permanently, or has timed out. It may
     /// be called inside a runtime.
     pub(crate) fn at_start<T: Send, F>(&self, attempt: impl Fn() -> F + Sync) -> Result<T, String>
     where
@@ -120,7 +121,8 @@ impl Provider {
         let attempts = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             let runtime = runtime.map_err(|error| format!("no runtime to ask {self}: {error}"))?;
-            let (began, mut pause) = (Instant::now(), self.patience.backoff.max(Duration::from_millis(1)));
+            let backoff = Backoff { initial: self.patience.backoff.max(Duration::from_millis(1)), max: Duration::MAX };
+            let (began, mut pause) = (Instant::now(), backoff.initial);
             loop {
                 let error = match runtime.block_on(attempt()) {
                     Ok(result) => return Ok(result),
@@ -132,7 +134,7 @@ impl Provider {
                 }
                 tracing::warn!("the start waits up to {} ms more for {error}", left.as_millis());
                 runtime.block_on(async { sleep(pause.min(left)).await });
-                pause = pause.saturating_mul(2);
+                pause = backoff.after(pause);
             }
         };
         std::thread::scope(|scope| scope.spawn(attempts).join()).map_err(|_| format!("asking {self} has panicked"))?

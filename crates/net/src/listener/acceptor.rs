@@ -5,15 +5,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftsman_tls::ServerTls;
+use raftsman_types::{Backoff, LogLimiter};
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::socket::ListeningSocket;
+use crate::clock::monotonic_time;
 use crate::dispatcher::Peer;
 use crate::stream::Stream;
 
-const FIRST_BACKOFF: Duration = Duration::from_millis(10);
-const LONGEST_BACKOFF: Duration = Duration::from_secs(1);
+const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(10), max: Duration::from_secs(1) };
 /// Least time between two log lines of an acceptor.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 /// EMFILE and ENFILE: the process or the whole system can open no more files.
@@ -59,7 +60,7 @@ pub struct Acceptor {
     pub(super) name: Arc<str>,
     pub(super) https: Option<Arc<ServerTls>>,
     socket: TcpListener,
-    last_logged: Option<Instant>,
+    log_limiter: LogLimiter,
 }
 
 impl Acceptor {
@@ -68,7 +69,8 @@ impl Acceptor {
     /// # Errors
     /// The runtime does not take the socket.
     pub fn new(name: Arc<str>, socket: ListeningSocket) -> io::Result<Acceptor> {
-        Ok(Acceptor { name, https: socket.https.clone(), socket: socket.into_async()?, last_logged: None })
+        let log_limiter = LogLimiter::new(1, LOG_INTERVAL);
+        Ok(Acceptor { name, https: socket.https.clone(), socket: socket.into_async()?, log_limiter })
     }
 
     /// Accepts until the protocol ends the listener or the future is dropped. Both close the port.
@@ -93,7 +95,7 @@ impl Acceptor {
     }
 
     async fn accept(&mut self, retry: &Retry, spare: &mut Option<SpareFile>) -> (TcpStream, SocketAddr) {
-        let mut backoff = FIRST_BACKOFF;
+        let mut backoff = BACKOFF.initial;
         loop {
             let error = match self.socket.accept().await {
                 Ok(accepted) => return accepted,
@@ -104,12 +106,12 @@ impl Acceptor {
                 continue;
             }
             if let Some(spare) = spare
-                && backoff == LONGEST_BACKOFF
+                && backoff == BACKOFF.max
                 && error.raw_os_error().is_some_and(|code| NO_MORE_FILES.contains(&code))
             {
                 spare.disconnect_one(&self.socket);
             }
-            if self.may_log() {
+            if self.log_limiter.admit(monotonic_time()).is_some() {
                 let listener = &*self.name;
                 tracing::error!(listener, "cannot accept connections: {error}; is the limit of open files too low?");
             }
@@ -118,26 +120,18 @@ impl Acceptor {
                 Retry::BackOffAndDisconnect => backoff,
             };
             tokio::time::sleep(pause).await;
-            backoff = (backoff * 2).min(LONGEST_BACKOFF);
+            backoff = BACKOFF.after(backoff);
         }
     }
 
     fn refuse(&mut self, socket: TcpStream, address: SocketAddr, refusal: &Refusal) {
-        if self.may_log() {
+        if self.log_limiter.admit(monotonic_time()).is_some() {
             (refusal.log)(&self.name, address);
         }
         // A new socket has room for the answer, so this does not wait.
         if let Err(error) = socket.into_std().and_then(|mut socket| socket.write_all(refusal.answer)) {
             tracing::debug!(%address, "a refused connection had ended already: {error}");
         }
-    }
-
-    fn may_log(&mut self) -> bool {
-        let is_due = self.last_logged.is_none_or(|logged| logged.elapsed() >= LOG_INTERVAL);
-        if is_due {
-            self.last_logged = Some(Instant::now());
-        }
-        is_due
     }
 }
 

@@ -5,7 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use axum::Router;
 use axum::extract::Request;
@@ -26,7 +26,7 @@ use tower::util::MapRequest;
 use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
 use crate::dispatcher::Peer;
 use crate::handshake_threads::HTTP_HANDSHAKES;
-use crate::log_rate::LogRate;
+use crate::log_rate::SharedLogLimiter;
 use crate::panics::contain_future;
 use crate::stream::Stream;
 
@@ -119,8 +119,8 @@ async fn serve_connection(
 }
 
 fn log_refusal(peer: &Peer, error: &io::Error) {
-    static RATE: LogRate = LogRate::new(5);
-    if error.kind() == io::ErrorKind::PermissionDenied && RATE.permit(Instant::now()).is_some() {
+    static RATE: SharedLogLimiter = SharedLogLimiter::new(5);
+    if error.kind() == io::ErrorKind::PermissionDenied && RATE.admit().is_some() {
         tracing::info!(client = %peer.address, listener = %peer.listener, "closed a connection: {error}");
     }
 }

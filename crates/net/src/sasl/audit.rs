@@ -1,11 +1,10 @@
 //! The audit log's lines about logins.
 
 use std::net::IpAddr;
-use std::time::Instant;
 
 use raftsman_sasl::Identity;
 
-use crate::log_rate::LogRate;
+use crate::log_rate::SharedLogLimiter;
 
 const TARGET: &str = "raftsman_audit::login";
 /// Strangers cause failures at will, so only this many are logged in each period.
@@ -23,12 +22,12 @@ pub(super) struct Attempt<'a> {
 
 /// Logs the logins of one listener.
 pub(super) struct LoginLog {
-    failures: LogRate,
+    failures: SharedLogLimiter,
 }
 
 impl LoginLog {
     pub fn new() -> LoginLog {
-        LoginLog { failures: LogRate::new(FAILURES_MAX) }
+        LoginLog { failures: SharedLogLimiter::new(FAILURES_MAX) }
     }
 
     pub fn accepted(&self, attempt: Attempt<'_>, identity: &Identity) {
@@ -44,7 +43,7 @@ impl LoginLog {
     }
 
     pub fn failed(&self, attempt: Attempt<'_>, name: Option<&str>, reason: &str) {
-        let Some(unlogged) = self.failures.permit(Instant::now()) else { return };
+        let Some(unlogged) = self.failures.admit() else { return };
         tracing::info!(
             target: TARGET,
             principal = name.map(|name| format!("User:{}", shortened(name))),

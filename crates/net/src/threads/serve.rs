@@ -3,7 +3,6 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
 
 use raftsman_types::{Caller, Principal};
 
@@ -16,7 +15,7 @@ use crate::handshake_threads::HandshakeThreads;
 use crate::limits::ConnectionPermit;
 use crate::limits::pending_logins::{LoginDeadline, PendingLogin, PendingLogins};
 use crate::listener_security::{ListenerSecurity, PreviousProtocol};
-use crate::log_rate::LogRate;
+use crate::log_rate::SharedLogLimiter;
 use crate::metrics::{ListenerMetrics, OpenConnection};
 use crate::stream::{DetachedStream, OpenSockets, Stream, TLS_HANDSHAKE};
 
@@ -31,7 +30,7 @@ pub(crate) struct ListenerState {
     pub(crate) pending_logins: PendingLogins,
     /// Each listener has its own, so that brokers do not wait behind the clients of another.
     pub(crate) handshakes: HandshakeThreads,
-    refusals: LogRate,
+    refusals: SharedLogLimiter,
 }
 
 /// Takes a connection that has begun HTTP/2, with its caller and with what counts it.
@@ -56,7 +55,7 @@ pub(crate) struct Accepted {
 
 impl ListenerState {
     pub(crate) fn new(security: ListenerSecurity, http2: Option<Http2>, metrics: Arc<ListenerMetrics>) -> Arc<Self> {
-        let (pending_logins, refusals) = (PendingLogins::default(), LogRate::new(REFUSAL_LINES));
+        let (pending_logins, refusals) = (PendingLogins::default(), SharedLogLimiter::new(REFUSAL_LINES));
         let handshakes = HandshakeThreads::for_listeners();
         Arc::new(ListenerState { security, http2, metrics, pending_logins, handshakes, refusals })
     }
@@ -84,7 +83,7 @@ impl ListenerState {
                 tracing::info!(%client, %listener, "closed a connection: {end}");
             }
             _ => {
-                if let Some(skipped) = self.refusals.permit(Instant::now()) {
+                if let Some(skipped) = self.refusals.admit() {
                     let skipped = (skipped > 0).then_some(skipped);
                     tracing::info!(%client, %listener, skipped, "closed a connection: {end}");
                 }

@@ -51,9 +51,9 @@ pub(crate) struct AbsentReplicas {
 pub struct MissingReplicas {
     /// They existed, so records in them may be lost.
     pub gone: BTreeSet<TopicIdPartition>,
-    /// Nothing shows that they ever existed. No record was acknowledged while the metadata counted
-    /// on them. Also has replicas that exist, but may be outdated.
-    pub never_made: BTreeSet<TopicIdPartition>,
+    /// Replicas without evidence of data loss: either they were never created, so no record was
+    /// acknowledged while the metadata relied on them, or they exist but may be outdated.
+    pub unconfirmed: BTreeSet<TopicIdPartition>,
 }
 
 /// Whether the metadata takes it for granted that a broker has a partition's files from before its

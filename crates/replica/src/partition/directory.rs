@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_log::LogError;
 use raftsman_log::dir::LogDirectory;
-use raftsman_types::{DirectoryId, Offset, TopicPartition};
+use raftsman_types::{DirectoryId, LogLimiter, Offset, TopicPartition};
 
 use crate::AppendError;
 use crate::disk::flush_queue::FlushQueue;
@@ -17,7 +17,6 @@ use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::turn_schedule::TurnSchedule;
 use crate::disk::watch::DiskWatch;
 use crate::incidents::{Incident, UNKNOWN_TOPIC};
-use crate::log_interval::LogInterval;
 use crate::partition::Partition;
 use crate::partition::core::Core;
 
@@ -48,7 +47,7 @@ pub(crate) struct Directory {
     core: Weak<Core>,
     space: DiskSpace,
     /// Limits how often too many open files are logged.
-    open_files_log: Mutex<LogInterval>,
+    open_files_log: Mutex<LogLimiter>,
     offline: AtomicBool,
     cordoned: AtomicBool,
 }
@@ -86,7 +85,7 @@ impl Directory {
             replicas: AtomicUsize::new(0),
             core: Arc::downgrade(core),
             space: DiskSpace::new(core.config.reserved_bytes),
-            open_files_log: Mutex::new(LogInterval::starting_now(OPEN_FILES_LOG_INTERVAL)),
+            open_files_log: Mutex::new(LogLimiter::new(1, OPEN_FILES_LOG_INTERVAL)),
             offline: AtomicBool::new(false),
             cordoned: AtomicBool::new(false),
         }
@@ -161,7 +160,7 @@ impl Directory {
     /// Logs that a file could not be opened because too many are open. The disk is fine, and the
     /// operation may be tried again.
     pub fn out_of_files(&self, core: &Core, error: &dyn std::fmt::Display) {
-        if self.open_files_log.lock().is_due(core.now()) {
+        if self.open_files_log.lock().admit(core.now()).is_some() {
             tracing::error!(
                 directory = %self.path.display(),
                 "too many files are open, so operations that need another one are refused or postponed; raise the process's \

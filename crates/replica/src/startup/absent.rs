@@ -78,7 +78,7 @@ impl ReplicaManager {
                 }
             } else if is_counted_on {
                 self.inner.core.incident(Incident::NeverCreated, || name.to_string());
-                missing.never_made.insert(at);
+                missing.unconfirmed.insert(at);
             }
         }
         self.forget_unassigned(image);
@@ -109,7 +109,7 @@ impl ReplicaManager {
                 .incident(Incident::Lost, || format!("{}, of which only an older copy is left", replica.name()));
             missing.gone.insert(at);
         } else if holders.contains(&me) && holders.len() > 1 {
-            missing.never_made.insert(at);
+            missing.unconfirmed.insert(at);
         }
     }
 
@@ -151,7 +151,7 @@ impl ReplicaManager {
             return true;
         }
         let missing = self.inner.absent.missing.lock();
-        missing.gone.contains(&at) || missing.never_made.contains(&at)
+        missing.gone.contains(&at) || missing.unconfirmed.contains(&at)
     }
 
     /// Whether the replica is in a log directory that this broker has started without, and cannot be

@@ -6,9 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_log::OpeningWork;
-use raftsman_types::MonotonicTime;
-
-use crate::log_interval::LogInterval;
+use raftsman_types::{LogLimiter, MonotonicTime};
 
 /// The interval between log lines about one directory.
 const PROGRESS_LOG_INTERVAL: Duration = Duration::from_secs(5);
@@ -20,7 +18,7 @@ pub(crate) struct OpeningProgress {
     opened: AtomicUsize,
     checked_bytes: AtomicU64,
     converted_bytes: AtomicU64,
-    log_interval: Mutex<LogInterval>,
+    limiter: Mutex<LogLimiter>,
 }
 
 /// The progress at the time of a log line.
@@ -34,9 +32,11 @@ pub(crate) struct ProgressReport {
 
 impl OpeningProgress {
     pub fn begin(replicas: usize, now: MonotonicTime) -> OpeningProgress {
-        let log_interval = Mutex::new(LogInterval::begin(now, PROGRESS_LOG_INTERVAL));
+        let mut limiter = LogLimiter::new(1, PROGRESS_LOG_INTERVAL);
+        // Uses up the first period, so that a directory that opens quickly logs nothing.
+        limiter.admit(now);
         let (opened, checked_bytes, converted_bytes) = Default::default();
-        OpeningProgress { replicas, opened, checked_bytes, converted_bytes, log_interval }
+        OpeningProgress { replicas, opened, checked_bytes, converted_bytes, limiter: Mutex::new(limiter) }
     }
 
     /// Counts a replica that is open, or known to be damaged.
@@ -63,7 +63,7 @@ impl OpeningProgress {
 
     fn report_if_due(&self, now: MonotonicTime) -> Option<ProgressReport> {
         // If the lock is taken, another thread is making the same check.
-        let due = self.log_interval.try_lock().is_some_and(|mut log_interval| log_interval.is_due(now));
+        let due = self.limiter.try_lock().is_some_and(|mut limiter| limiter.admit(now).is_some());
         due.then(|| ProgressReport {
             opened: self.opened.load(Ordering::Relaxed),
             replicas: self.replicas,

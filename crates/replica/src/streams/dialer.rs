@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use futures::Stream;
 use raftsman_rpc::replica as pb;
 use raftsman_rpc::replica::replication_client::ReplicationClient;
-use raftsman_types::MonotonicTime;
+use raftsman_types::{Backoff, MonotonicTime};
 use tonic::Status;
 
 use crate::partition::core::Core;
@@ -42,6 +42,7 @@ enum StreamEnd {
 
 /// Keeps the stream open while any partition follows over it.
 pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
+    let policy = Backoff { initial: FIRST_BACKOFF, max: core.config.reconnect_backoff_max };
     let mut backoff = Duration::ZERO;
     let mut reported: Option<Instant> = None;
     while let Some(address) = stream.wait_until_needed().await {
@@ -50,12 +51,12 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         let mut connection = FollowerConnection::begin(&core, &stream);
         let ended = run_connection(&core, &mut connection, &address, &mut was_connected).await;
         connection.ended();
-        backoff = if was_connected { Duration::ZERO } else { next_backoff(backoff, core.config.reconnect_backoff_max) };
+        backoff = if was_connected { Duration::ZERO } else { policy.after(backoff) };
         match ended {
             StreamEnd::Superseded => {}
             StreamEnd::Refused(status) => {
                 core.connection_lost(stream.leader, &format!("it refuses this broker: {}", status.message()));
-                backoff = core.config.reconnect_backoff_max;
+                backoff = policy.max;
             }
             StreamEnd::Broken(reason) => {
                 if was_connected || reported.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {
@@ -66,10 +67,6 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
             }
         }
     }
-}
-
-fn next_backoff(last: Duration, max: Duration) -> Duration {
-    (last * 2).clamp(FIRST_BACKOFF, max)
 }
 
 /// Runs one connection until it ends.

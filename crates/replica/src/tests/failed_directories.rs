@@ -111,14 +111,14 @@ impl Rig {
             // The controller accepts that the replicas are missing. For replicas that were never
             // created, it elects the last leader again.
             let before = self.image.clone();
-            for at in missing.gone.iter().chain(&missing.never_made) {
+            for at in missing.gone.iter().chain(&missing.unconfirmed) {
                 assert_eq!(node.append(at.partition), Err(AppendError::NotLeaderOrFollower));
                 self.lead(at.partition, false);
             }
             node.0.registered(self.register());
             node.publish(&before, &self.image);
             assert!(!node.0.has_missing());
-            missing.never_made.iter().for_each(|at| self.elect(&node, at.partition));
+            missing.unconfirmed.iter().for_each(|at| self.elect(&node, at.partition));
         }
         node
     }

@@ -149,7 +149,7 @@ async fn warn_of_backups(broker: &BrokerHandle, remote: &RemoteConfig) {
 }
 
 fn now() -> WallTime {
-    WallTime(millis(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default()))
+    SystemTime::now().into()
 }
 
 fn millis(duration: Duration) -> i64 {

@@ -3,10 +3,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftsman_metadata::{BrokerState, MetadataImage};
-use raftsman_types::{BrokerId, MonotonicTime};
+use raftsman_types::{BrokerId, MonotonicTime, listed};
 
 use super::{Direction, Report, Stage};
-use crate::findings::listed;
+use crate::findings::NAMED_MAX;
 use crate::kraft::{KafkaMetadata, Position};
 use crate::node_check::no_authorizer;
 
@@ -136,7 +136,7 @@ impl Meeting {
             return Some(Decision::Stop(format!(
                 "takeover.without of controller {id} gives up half of the voters {} or more, and only a majority has all \
                  metadata: bring more of them back",
-                listed(&self.voters)
+                listed(&self.voters, NAMED_MAX)
             )));
         }
         let missing: Vec<BrokerId> =
@@ -144,7 +144,7 @@ impl Meeting {
         let waited_for = match missing.as_slice() {
             [] => String::new(),
             [one] => format!("node {one}"),
-            several => format!("nodes {}", listed(several)),
+            several => format!("nodes {}", listed(several, NAMED_MAX)),
         };
         let longest = self.voter_reports().max_by_key(|it| (it.has_raftsman_log, it.position, Reverse(it.node_id)));
         if longest.is_some_and(|longest| longest.node_id != id) {
@@ -180,7 +180,8 @@ impl Meeting {
     }
 
     fn next_step(&self, node_id: BrokerId, stage: Stage) -> Decision {
-        let behind = |stage: Stage| listed(self.reports().filter(|it| it.stage < stage).map(|it| it.node_id));
+        let behind =
+            |stage: Stage| listed(self.reports().filter(|it| it.stage < stage).map(|it| it.node_id), NAMED_MAX);
         let unclaimed = behind(Stage::Claimed);
         let is_own = node_id == self.node_id;
         let unfinished = self.others.values().filter(|(it, _)| it.stage < Stage::Done).map(|(it, _)| it.node_id);
@@ -190,7 +191,7 @@ impl Meeting {
             (Direction::FromKafka, _) if is_own => Decision::Commit,
             (Direction::FromKafka, _) => Decision::Wait(format!("controller {} to form the cluster", self.node_id)),
             // The others need this controller's metadata until they have stored it.
-            (Direction::ToKafka, _) => match listed(unfinished.chain(self.guests.keys().copied())) {
+            (Direction::ToKafka, _) => match listed(unfinished.chain(self.guests.keys().copied()), NAMED_MAX) {
                 unfinished if is_own && !unfinished.is_empty() => {
                     Decision::Wait(format!("node {unfinished} to store Kafka's metadata"))
                 }

@@ -1,8 +1,8 @@
 use std::collections::BTreeSet;
 
-use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicIdPartition};
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicIdPartition, listed};
 
-use crate::findings::listed;
+use crate::findings::NAMED_MAX;
 use crate::kraft::{KafkaMetadata, Position};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,7 +68,7 @@ impl Report {
                 at.partition, at.topic_id
             ),
         });
-        Some(listed(named)).filter(|named| !named.is_empty()).map(|named| {
+        Some(listed(named, NAMED_MAX)).filter(|named| !named.is_empty()).map(|named| {
             format!(
                 "node {} has replicas that are newer than Kafka's metadata: {named}; put the controllers' newest metadata \
                  back, or move folders of deleted topics away",

@@ -6,8 +6,6 @@ use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch, Uuid};
 
 /// Directory ids below this are states and not directories (KIP-858).
 const RESERVED_DIRECTORIES: u128 = 100;
-/// The state of a replica whose directory has failed.
-const LOST: u128 = 2;
 
 /// All brokers are down, so there is no leader, and whoever was in sync is eligible. Brokers leave
 /// that list when they register and may have lost records.
@@ -18,7 +16,7 @@ pub(super) fn convert(record: &PartitionRecord, without: &BTreeSet<BrokerId>) ->
         directories = vec![Uuid::ZERO; record.replicas.len()];
     }
     let placed = record.replicas.iter().copied().zip(&directories);
-    let whole: Vec<i32> = placed.filter(|(_, id)| u128::from_be_bytes(id.0) != LOST).map(|(id, _)| id).collect();
+    let whole: Vec<i32> = placed.filter(|(_, id)| **id != DirectoryId::LOST.0).map(|(id, _)| id).collect();
     let eligible = record.eligible_leader_replicas.as_deref().unwrap_or_default();
     let has_everything = |id: &i32| record.isr.contains(id) || eligible.contains(id);
     let mut elr: Vec<BrokerId> = whole.iter().copied().filter(has_everything).map(BrokerId).collect();

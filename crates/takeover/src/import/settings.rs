@@ -7,9 +7,10 @@ use raftsman_settings::{
     BrokerConfigScope, ConfigKey, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription, TopicConfig,
     retention, topic,
 };
+use raftsman_types::listed;
 
 use super::Import;
-use crate::findings::listed;
+use crate::findings::NAMED_MAX;
 use crate::kraft::{KafkaMetadata, level};
 use crate::topic_defaults::is_ignored_by_kafka;
 
@@ -62,7 +63,7 @@ impl Import {
             }
         }
         for ((fate, key, why), resources) in affected {
-            let (resources, losses) = (listed(resources), &mut self.findings.losses);
+            let (resources, losses) = (listed(resources, NAMED_MAX), &mut self.findings.losses);
             match fate {
                 Fate::WithoutEffect => losses.push(format!("{key} of {resources} is kept, but has no effect")),
                 Fate::LeftOut => losses.push(format!("{key} of {resources} is left out: {why}")),
@@ -80,7 +81,8 @@ impl Import {
     /// Confluent's brokers may ask a registry that keeps its schemas elsewhere.
     pub(super) fn check_schema_validation(&mut self) {
         let image = &self.image;
-        let validating = listed(image.topic_ids.keys().filter(|topic| image.schema_validation(topic).is_some()));
+        let validating =
+            listed(image.topic_ids.keys().filter(|topic| image.schema_validation(topic).is_some()), NAMED_MAX);
         if validating.is_empty() {
             return;
         }

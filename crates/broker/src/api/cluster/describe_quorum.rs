@@ -11,7 +11,7 @@ use raftsman_protocol::messages::describe_quorum::{
 };
 use raftsman_rpc::controller::{DescribeQuorumReply, QuorumMember};
 use raftsman_settings::node;
-use raftsman_types::{BrokerId, ErrorCode, Uuid};
+use raftsman_types::{BrokerId, ErrorCode, Uuid, WallTime};
 
 use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
 use crate::api::{Close, Context, Node};
@@ -123,8 +123,7 @@ fn controller(member: &QuorumMember, quorum: &DescribeQuorumReply, now_ms: i64) 
 
 /// The time in milliseconds; 0 if the clock is set before 1970.
 fn now_ms() -> i64 {
-    let since_1970 = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since_1970.as_millis()).unwrap_or(i64::MAX)
+    WallTime::from(SystemTime::now()).0
 }
 
 fn version(version: u64) -> i64 {

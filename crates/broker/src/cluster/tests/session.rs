@@ -199,7 +199,7 @@ async fn a_broker_that_has_not_what_is_counted_on_registers_again_without_it() {
     // By then its replicas know the registration.
     running.epochs.answers.subscribe().wait_for(|answers| *answers > 0).await.unwrap();
     let at = |partition| TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition };
-    *running.epochs.missing.lock() = MissingReplicas { gone: [at(0)].into(), never_made: [at(1)].into() };
+    *running.epochs.missing.lock() = MissingReplicas { gone: [at(0)].into(), unconfirmed: [at(1)].into() };
     controller.until(|script| script.registrations.len() >= 2).await;
     let told = |request: &RegisterBrokerRequest| (request.damaged.len(), request.missing.len());
     let told: Vec<_> = controller.script(|script| script.registrations.iter().take(2).map(told).collect());

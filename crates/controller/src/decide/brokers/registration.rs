@@ -9,7 +9,7 @@ use raftsman_metadata::{
     PartitionImage,
 };
 use raftsman_settings::{node, topic};
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition, Uuid};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition};
 
 use crate::decide::context::{Decision, Draft, Liveness, RequestError, Situation, refusal};
 use crate::decide::partitions::deleted::held_by;
@@ -17,8 +17,6 @@ use crate::decide::partitions::election::{
     Election, Target, change_between, directory_of, only_directory, partitions_where, without,
 };
 
-/// Kafka's id for the directory of a lost replica. No broker has it, so other replicas are elected first.
-const LOST_DIRECTORY: DirectoryId = DirectoryId(Uuid(2_u128.to_be_bytes()));
 const MAX_LISTENERS: usize = 64;
 const MAX_DIRECTORIES: usize = 1024;
 const MAX_FEATURES: usize = 256;
@@ -329,7 +327,7 @@ fn record_directory(partition: &mut PartitionImage, request: &RegisterBroker, st
     let Some(at) = partition.replicas.iter().position(|id| *id == request.broker) else { return };
     let Some(directory) = partition.directories.get_mut(at) else { return };
     if partition.leader.is_none() && matches!(state, ReplicaState::Lost) {
-        *directory = LOST_DIRECTORY;
+        *directory = DirectoryId::LOST;
     }
     let is_awaited = partition.leader.is_none() && *directory != DirectoryId::ZERO;
     if !request.directories.contains(directory) && !is_awaited {

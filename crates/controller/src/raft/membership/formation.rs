@@ -13,13 +13,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_rpc::raft as pb;
-use raftsman_types::{BrokerId, Uuid};
+use raftsman_types::{BrokerId, Uuid, WaitLog};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
 use super::majority::Majority;
 use super::node_ids::contradiction;
-use super::status_log::StatusLog;
 use super::wait_reason::WaitReason;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::{ASK_TIMEOUT, Description};
@@ -46,7 +45,8 @@ struct Search {
     is_admitted: bool,
     refused: LastingError,
     contradicted: LastingError,
-    status_log: StatusLog,
+    wait_log: WaitLog,
+    started: Instant,
 }
 
 impl Search {
@@ -58,7 +58,14 @@ impl Search {
             is_admitted: false,
             refused: LastingError::default(),
             contradicted: LastingError::default(),
-            status_log: StatusLog::new(LOG_AFTER),
+            wait_log: WaitLog::once(LOG_AFTER),
+            started: Instant::now(),
+        }
+    }
+
+    fn log_wait(&mut self, reason: Option<String>) {
+        if let Some(reason) = self.wait_log.due(reason, self.started.elapsed()) {
+            tracing::warn!("{reason}");
         }
     }
 }
@@ -103,7 +110,7 @@ impl Quorum {
         let wrong = contradiction((own_id, self.address_book.own().node_id), &self.address_book.listed(), &seeds);
         search.contradicted.check(wrong.clone())?;
         if wrong.is_some() {
-            search.status_log.report(wrong);
+            search.log_wait(wrong);
             return Ok(false);
         }
         let membership = self.metrics().borrow().membership_config.membership().clone();
@@ -126,7 +133,7 @@ impl Quorum {
                 self.form(&others, configured, search).await?;
             }
         }
-        search.status_log.report(self.wait_reason(&others, search));
+        search.log_wait(self.wait_reason(&others, search));
         Ok(false)
     }
 

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::sleep;
+use raftsman_types::WaitLog;
+use tokio::time::{Instant, sleep};
 
-use super::status_log::StatusLog;
 use super::wait_reason::ids;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::Description;
@@ -20,7 +20,7 @@ impl Quorum {
     /// While there is no leader, logs once for each reason which voters are missing. Also logs when
     /// this controller becomes a voter.
     pub async fn log_while_leaderless(self: Arc<Quorum>) {
-        let mut status_log = StatusLog::new(LOG_AFTER);
+        let (mut wait_log, started) = (WaitLog::once(LOG_AFTER), Instant::now());
         let mut metrics = self.metrics();
         let mut has_compared = false;
         let mut votes = false;
@@ -37,7 +37,7 @@ impl Quorum {
                 tracing::info!(controllers = voters.len(), "{change}");
             }
             if self.state().leader.is_some() {
-                status_log.reset();
+                wait_log.reset();
                 if !has_compared && !voters.is_empty() {
                     has_compared = true;
                     self.compare_lists().await;
@@ -54,7 +54,11 @@ impl Quorum {
                 let addresses = voters.values().flat_map(|node| self.address_book.addresses_of(node));
                 let addresses: Vec<String> = addresses.map(|(host, port)| format_address(host, port)).collect();
                 let found = self.describe(addresses).await;
-                status_log.report(sentence(self.identity.raft_id(), &voters, &found));
+                if let Some(reason) =
+                    wait_log.due(sentence(self.identity.raft_id(), &voters, &found), started.elapsed())
+                {
+                    tracing::warn!("{reason}");
+                }
             }
             sleep(CHECK_INTERVAL).await;
         }

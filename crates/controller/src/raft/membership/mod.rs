@@ -14,6 +14,5 @@ mod formation_tests;
 mod leaderless;
 mod majority;
 mod node_ids;
-mod status_log;
 mod voters;
 mod wait_reason;

@@ -195,7 +195,7 @@ impl Draft<'_> {
 
     /// If the clock was set back, the last assignment is taken for old.
     pub fn since_assignment(&self) -> Duration {
-        let assigned_at = self.group.assignment.as_ref().map_or(0, |assignment| assignment.assignment_timestamp);
+        let assigned_at = self.group.assigned_at_ms();
         u64::try_from(self.now.0.saturating_sub(assigned_at)).map_or(Duration::MAX, Duration::from_millis)
     }
 

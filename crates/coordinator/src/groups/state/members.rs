@@ -23,9 +23,18 @@ pub trait StoredMember: Debug + Clone + Default + PartialEq {
     fn recount(totals: &mut Self::Totals, before: &Self, after: &Self);
 }
 
-/// The members of a group, ordered by id. Cloning is cheap at any size: drafts do it.
+/// The record that stores a group's epoch. Each group protocol has its own.
+pub trait EpochRecord {
+    fn epoch(&self) -> i32;
+    fn metadata_hash(&self) -> i64;
+}
+
+/// The epochs and members of a consumer, share or streams group. Cloning is cheap at any size: drafts do it.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Members<M: StoredMember> {
+pub struct Membership<E, M: StoredMember> {
+    pub(crate) epoch: Option<E>,
+    /// The epoch and the timestamp of the target assignment.
+    pub(super) assignment: Option<(i32, i64)>,
     by_id: OrdMap<Str, Arc<M>>,
     count: usize,
     /// The `group.instance.id` and the member id of each static member.
@@ -33,9 +42,33 @@ pub(crate) struct Members<M: StoredMember> {
     totals: M::Totals,
 }
 
-impl<M: StoredMember> Members<M> {
+impl<E: EpochRecord, M: StoredMember> Membership<E, M> {
+    /// Whether the records form a group, and are not just leftovers of a deleted one.
+    pub fn exists(&self) -> bool {
+        self.epoch.is_some()
+    }
+
+    /// As in Kafka, groups begin with 1, and their first members join in epoch 2.
+    pub fn epoch(&self) -> i32 {
+        self.epoch.as_ref().map_or(1, E::epoch)
+    }
+
+    /// A hash of the topics that the assignment was computed for.
+    pub(crate) fn metadata_hash(&self) -> i64 {
+        self.epoch.as_ref().map_or(0, E::metadata_hash)
+    }
+
+    pub fn assignment_epoch(&self) -> i32 {
+        self.assignment.map_or(0, |(epoch, _)| epoch)
+    }
+
+    /// The wall time of the target assignment; 0 if it is not known.
+    pub(crate) fn assigned_at_ms(&self) -> i64 {
+        self.assignment.map_or(0, |(_, timestamp)| timestamp)
+    }
+
     /// Changes what is stored of a member. A member without any record is removed.
-    pub fn change(&mut self, id: &Str, change: impl FnOnce(&mut M)) {
+    pub(super) fn change(&mut self, id: &Str, change: impl FnOnce(&mut M)) {
         let (before, nobody) = (self.by_id.get(id).cloned().unwrap_or_default(), M::default());
         let mut after = M::clone(&before);
         change(&mut after);
@@ -52,30 +85,35 @@ impl<M: StoredMember> Members<M> {
         }
     }
 
-    pub fn get(&self, id: &str) -> Option<&M> {
+    pub fn member(&self, id: &str) -> Option<&M> {
         self.by_id.get(id).map(|member| &**member).filter(|member| member.exists())
     }
 
     /// The member with this `group.instance.id`.
-    pub fn by_instance(&self, instance_id: &str) -> Option<(&Str, &M)> {
+    pub(crate) fn static_member(&self, instance_id: &str) -> Option<(&Str, &M)> {
         let (found, id) = self.instances.keys_from((Str::copy_from(instance_id), Str::default())).next()?;
-        self.get(id).filter(|_| *found == *instance_id).map(|member| (id, member))
+        self.member(id).filter(|_| *found == *instance_id).map(|member| (id, member))
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (&Str, &M)> {
+    /// All members, ordered by id.
+    pub fn members(&self) -> impl Iterator<Item = (&Str, &M)> {
         self.by_id.iter().map(|(id, member)| (id, &**member)).filter(|(_, member)| member.exists())
     }
 
-    pub fn count(&self) -> usize {
+    pub fn is_empty(&self) -> bool {
+        self.count == 0
+    }
+
+    pub(crate) fn size(&self) -> usize {
         self.count
     }
 
-    pub fn totals(&self) -> &M::Totals {
+    pub(crate) fn totals(&self) -> &M::Totals {
         &self.totals
     }
 
     /// The ids of all members with any record, leftovers included.
-    pub fn stored(&self) -> impl Iterator<Item = &Str> {
+    pub(super) fn stored(&self) -> impl Iterator<Item = &Str> {
         self.by_id.keys()
     }
 }

@@ -64,6 +64,6 @@ pub(super) fn number(group: &StreamsGroup) -> i32 {
     if group.totals().endpoints == 0 {
         return 0;
     }
-    let of_topics = group.epoch.as_ref().map_or(0, |value| value.metadata_hash);
+    let of_topics = group.metadata_hash();
     ((group.totals().endpoint_digests as u32 ^ of_topics as u32) >> 1).cast_signed()
 }

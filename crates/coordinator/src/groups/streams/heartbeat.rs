@@ -8,11 +8,11 @@ use raftsman_protocol::messages::streams_group_heartbeat::{
     Status, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, TaskIds,
 };
 use raftsman_protocol::messages::streams_group_records::{Endpoint, KeyValue, StreamsGroupMemberMetadataValue};
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, listed};
 
 use super::progress::Progress;
 use super::survey::Survey;
-use super::topology::{Obstacle, listed};
+use super::topology::{Obstacle, TOPICS_IN_MESSAGES};
 use super::{Draft, check, describe, endpoints};
 use crate::groups::consumer::{DecisionInputs, Refusal};
 use crate::groups::pace::{calming_interval, settling_interval};
@@ -182,7 +182,7 @@ fn obstacle_status(status: &mut Vec<Status>, obstacle: Option<Obstacle>, failure
             status.push(condition(Condition::IncorrectlyPartitionedTopics, detail));
         }
         Some(Obstacle::MissingInternal(topics)) => {
-            let names = listed(topics.iter().map(|topic| &topic.name));
+            let names = listed(topics.iter().map(|topic| &topic.name), TOPICS_IN_MESSAGES);
             let failure = failure.map(|why| format!("; creation failed: {why}")).unwrap_or_default();
             let detail = format!("Internal topics are missing: {names}{failure}");
             status.push(condition(Condition::MissingInternalTopics, detail));
@@ -196,7 +196,7 @@ fn obstacle_status(status: &mut Vec<Status>, obstacle: Option<Obstacle>, failure
 pub(super) fn report_forbidden(response: &mut StreamsGroupHeartbeatResponse, topics: &[&Str]) {
     let is_about_missing = |status: &&mut Status| status.status_code == Condition::MissingInternalTopics as i8;
     if let Some(status) = response.status.iter_mut().flatten().find(is_about_missing).filter(|_| !topics.is_empty()) {
-        let names = listed(topics.iter().copied());
+        let names = listed(topics.iter().copied(), TOPICS_IN_MESSAGES);
         status.status_detail = format!("{}; Unauthorized to CREATE on topics {names}.", status.status_detail).into();
     }
 }

@@ -8,11 +8,12 @@ use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicC
 use raftsman_protocol::messages::streams_group_records::{
     CopartitionGroup, StreamsGroupTopologyValue, Subtopology, TopicInfo,
 };
+use raftsman_types::listed;
 
 use crate::groups::state::streams::inputs;
 
 /// How many topics a message names; the others are only counted.
-const TOPICS_IN_MESSAGES: usize = 10;
+pub(super) const TOPICS_IN_MESSAGES: usize = 10;
 
 /// The tasks of each subtopology.
 pub(super) type TaskPlan = BTreeMap<Str, SubtopologyTasks>;
@@ -45,7 +46,10 @@ pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) 
     let missing: BTreeSet<&Str> =
         sources.filter(|name| !counts.is_internal(name) && counts.existing(name).is_none()).collect();
     if !missing.is_empty() {
-        return Err(Obstacle::MissingSources(format!("Source topics {} are missing.", listed(missing))));
+        return Err(Obstacle::MissingSources(format!(
+            "Source topics {} are missing.",
+            listed(missing, TOPICS_IN_MESSAGES)
+        )));
     }
     counts.follow_sources()?;
     counts.align_copartitions()?;
@@ -90,15 +94,6 @@ fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic {
         replication_factor: if topic.replication_factor > 0 { topic.replication_factor } else { -1 },
         configs: configs.collect(),
         ..CreatableTopic::default()
-    }
-}
-
-/// Names of topics for a message.
-pub(super) fn listed<'a>(names: impl IntoIterator<Item = &'a Str>) -> String {
-    let names: Vec<&str> = names.into_iter().map(Str::as_str).collect();
-    match names.len().checked_sub(TOPICS_IN_MESSAGES) {
-        None | Some(0) => names.join(", "),
-        Some(more) => format!("{} and {more} more", names[..TOPICS_IN_MESSAGES].join(", ")),
     }
 }
 
@@ -158,7 +153,7 @@ impl<'a> Counts<'a> {
                 found = open.iter().filter_map(|name| widest(name, false)).collect();
             }
             if found.is_empty() {
-                let topics = listed(open);
+                let topics = listed(open, TOPICS_IN_MESSAGES);
                 return Err(Obstacle::Invalid(format!(
                     "Nothing says how many partitions these topics need: {topics}."
                 )));

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use percent_encoding::percent_decode_str;
+
 use super::{Draft, Parser};
 use crate::json::clip;
 use crate::json::model::Id;
@@ -87,7 +89,7 @@ impl<'a> Parser<'a> {
         let mut resource = self.find_resource(reference.resource, uri)?.ok_or_else(|| {
             format!("the schema refers to {text}, which is not among its references; no URL or file is ever fetched")
         })?;
-        let fragment = percent_decode(fragment);
+        let fragment = percent_decode_str(fragment).decode_utf8_lossy().into_owned();
         let has_dynamic = |resource: usize| self.resources[resource].dynamic_anchors.contains(fragment.as_str());
         if reference.dynamic && has_dynamic(resource) {
             // The outermost anchor wins, and all evaluation starts in the first resource.
@@ -182,16 +184,4 @@ fn join(base: &str, uri: &str) -> Result<String, String> {
         }
     }
     Ok(format!("{origin}{}", segments.join("/")))
-}
-
-fn percent_decode(text: &str) -> String {
-    let mut pieces = text.split('%');
-    let mut bytes = Vec::from(pieces.next().unwrap_or_default());
-    for piece in pieces {
-        match piece.get(..2).and_then(|hex| u8::from_str_radix(hex, 16).ok()) {
-            Some(byte) => bytes.extend([byte].into_iter().chain(piece.bytes().skip(2))),
-            None => bytes.extend([b'%'].into_iter().chain(piece.bytes())),
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
 }

@@ -1,5 +1,7 @@
 //! The path and the query of a request.
 
+use percent_encoding::percent_decode_str;
+
 use super::request::{Filter, Page, View};
 use super::response::Refusal;
 
@@ -10,14 +12,12 @@ pub(super) fn segments(path: &str) -> Result<Vec<String>, Refusal> {
 
 fn decode(text: &str) -> Result<String, Refusal> {
     let invalid = || Refusal::BadRequest("The URL has a % that does not encode UTF-8".into());
-    let mut parts = text.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        let (hex, rest) = part.split_at_checked(2).filter(|(hex, _)| !hex.starts_with('+')).ok_or_else(invalid)?;
-        bytes.push(u8::from_str_radix(hex, 16).map_err(|_| invalid())?);
-        bytes.extend(rest.as_bytes());
+    let decoded: Vec<u8> = percent_decode_str(text).collect();
+    // The decoder passes a malformed escape through. Each valid one shortens the text by two bytes.
+    if decoded.len() + 2 * text.matches('%').count() != text.len() {
+        return Err(invalid());
     }
-    String::from_utf8(bytes).map_err(|_| invalid())
+    String::from_utf8(decoded).map_err(|_| invalid())
 }
 
 /// Parameters that a path does not know are ignored.
@@ -59,7 +59,7 @@ impl Query {
         let number = |name: &str| match self.get(name).map(str::parse::<i64>) {
             None => Ok(None),
             Some(Ok(number)) => Ok(usize::try_from(number).ok()),
-            Some(Err(_)) => Err(Refusal::BadRequest(format!("The parameter {name} must be a whole number"))),
+            Some(Err(_)) => Err(Refusal::BadRequest(format!("The parameter {name} must be an integer"))),
         };
         Ok(Page { offset: number("offset")?.unwrap_or(0), limit: number("limit")?.unwrap_or(usize::MAX) })
     }

@@ -106,7 +106,7 @@ impl BrokerProcess {
             clean_shutdown_epoch: if again { self.lifecycle.broker_epoch } else { self.lifecycle.clean_shutdown_epoch },
             min_insync_replicas: None,
             damaged: if again { missing.gone.into_iter().collect() } else { self.lifecycle.damaged.clone() },
-            missing: missing.never_made.into_iter().collect(),
+            missing: missing.unconfirmed.into_iter().collect(),
             log_durability: self.setup.durability,
             is_cordoned: false,
         };

@@ -2,19 +2,18 @@ mod change;
 mod totals;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 use std::sync::Arc;
 
 use imbl::OrdMap;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupMemberMetadataValue, ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionValue,
-    ConsumerGroupTargetAssignmentMetadataValue,
 };
 use raftsman_types::Uuid;
 
 pub use self::change::{Change, ChangeKey};
-use self::totals::Totals;
-use super::members::Members;
+use super::members::{EpochRecord, Membership};
 use crate::ClientPattern;
 use crate::groups::consumer_protocol::Partitions;
 
@@ -30,11 +29,7 @@ pub type Held = BTreeMap<Uuid, BTreeMap<i32, i32>>;
 /// depend on the order in which compaction leaves records.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ConsumerGroup {
-    /// The group's epoch, and a hash of the topics that its assignment was made for. Without it, there is no group.
-    pub(crate) epoch: Option<ConsumerGroupMetadataValue>,
-    /// The epoch of the target assignment, and when it was made.
-    pub(crate) assignment: Option<ConsumerGroupTargetAssignmentMetadataValue>,
-    members: Members<Member>,
+    membership: Membership<ConsumerGroupMetadataValue, Member>,
     /// The topics that match each regular expression.
     pub(crate) patterns: OrdMap<Str, Arc<ConsumerGroupRegularExpressionValue>>,
     /// Whether there is a record that only Kafka 4.0 needs. It is deleted with the next change.
@@ -78,16 +73,37 @@ pub enum MemberState {
     Unknown,
 }
 
+impl EpochRecord for ConsumerGroupMetadataValue {
+    fn epoch(&self) -> i32 {
+        self.epoch
+    }
+
+    fn metadata_hash(&self) -> i64 {
+        self.metadata_hash
+    }
+}
+
+impl Deref for ConsumerGroup {
+    type Target = Membership<ConsumerGroupMetadataValue, Member>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.membership
+    }
+}
+
 impl ConsumerGroup {
     /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
     pub(crate) fn replay(&mut self, change: &Change) {
         match change {
-            Change::Epoch(value) => self.epoch = value.clone(),
+            Change::Epoch(value) => self.membership.epoch = value.clone(),
             Change::PartitionMetadata { is_there } => self.has_partition_metadata = *is_there,
-            Change::AssignmentEpoch(value) => self.assignment = value.clone(),
-            Change::Subscription(id, value) => self.members.change(id, |member| member.subscription = value.clone()),
-            Change::Target(id, value) => self.members.change(id, |member| member.target = value.clone()),
-            Change::Current(id, value) => self.members.change(id, |member| member.current = value.clone()),
+            Change::AssignmentEpoch(value) => {
+                self.membership.assignment =
+                    value.as_ref().map(|value| (value.assignment_epoch, value.assignment_timestamp))
+            }
+            Change::Subscription(id, value) => self.membership.change(id, |member| member.subscription = value.clone()),
+            Change::Target(id, value) => self.membership.change(id, |member| member.target = value.clone()),
+            Change::Current(id, value) => self.membership.change(id, |member| member.current = value.clone()),
             Change::Pattern(pattern, Some(value)) => {
                 self.patterns.insert(pattern.clone(), value.clone());
             }
@@ -95,55 +111,6 @@ impl ConsumerGroup {
                 self.patterns.remove(pattern);
             }
         }
-    }
-
-    /// Whether the records form a group, and are not just leftovers of a deleted one.
-    pub fn exists(&self) -> bool {
-        self.epoch.is_some()
-    }
-
-    /// As in Kafka, groups begin with 1, and their first members join in epoch 2.
-    pub fn epoch(&self) -> i32 {
-        self.epoch.as_ref().map_or(1, |value| value.epoch)
-    }
-
-    pub fn assignment_epoch(&self) -> i32 {
-        self.assignment.as_ref().map_or(0, |value| value.assignment_epoch)
-    }
-
-    /// The wall time of the target assignment; 0 if it is not known.
-    pub(crate) fn assigned_at_ms(&self) -> i64 {
-        self.assignment.as_ref().map_or(0, |value| value.assignment_timestamp)
-    }
-
-    pub(crate) fn metadata_hash(&self) -> i64 {
-        self.epoch.as_ref().map_or(0, |value| value.metadata_hash)
-    }
-
-    pub fn member(&self, id: &str) -> Option<&Member> {
-        self.members.get(id)
-    }
-
-    /// All members, ordered by id.
-    pub fn members(&self) -> impl Iterator<Item = (&Str, &Member)> {
-        self.members.iter()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.size() == 0
-    }
-
-    pub(crate) fn size(&self) -> usize {
-        self.members.count()
-    }
-
-    pub(crate) fn totals(&self) -> &Totals {
-        self.members.totals()
-    }
-
-    /// The member with this `group.instance.id`.
-    pub(crate) fn static_member(&self, instance_id: &str) -> Option<(&Str, &Member)> {
-        self.members.by_instance(instance_id)
     }
 
     /// Kafka's name of the group's state.

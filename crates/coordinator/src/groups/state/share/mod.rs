@@ -1,28 +1,24 @@
 mod change;
 
 use std::collections::BTreeSet;
+use std::ops::Deref;
 use std::sync::Arc;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::share_group_records::{
     ShareGroupMemberMetadataValue, ShareGroupMetadataValue, ShareGroupStatePartitionMetadataValue,
-    ShareGroupTargetAssignmentMetadataValue,
 };
 use raftsman_types::Uuid;
 
 pub use self::change::{ShareChange, ShareChangeKey};
-use super::members::{Members, StoredMember};
+use super::members::{EpochRecord, Membership, StoredMember};
 use super::tally::{Delta, Tally};
 use crate::groups::consumer_protocol::Partitions;
 
 /// What is stored of a share group. Each field is one record, or a map of them by their keys.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ShareGroup {
-    /// The group's epoch, and a hash of the topics that its assignment was made for. Without it, there is no group.
-    pub(crate) epoch: Option<ShareGroupMetadataValue>,
-    /// The epoch of the target assignment, and when it was made.
-    pub(crate) assignment: Option<ShareGroupTargetAssignmentMetadataValue>,
-    members: Members<ShareMember>,
+    membership: Membership<ShareGroupMetadataValue, ShareMember>,
     /// The topics for which partition leaders may have stored state for the group.
     pub(crate) topics: Option<Arc<ShareGroupStatePartitionMetadataValue>>,
 }
@@ -47,54 +43,40 @@ pub struct Assigned {
     pub partitions: Partitions,
 }
 
+impl EpochRecord for ShareGroupMetadataValue {
+    fn epoch(&self) -> i32 {
+        self.epoch
+    }
+
+    fn metadata_hash(&self) -> i64 {
+        self.metadata_hash
+    }
+}
+
+impl Deref for ShareGroup {
+    type Target = Membership<ShareGroupMetadataValue, ShareMember>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.membership
+    }
+}
+
 impl ShareGroup {
     /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
     pub(crate) fn replay(&mut self, change: &ShareChange) {
         match change {
-            ShareChange::Epoch(value) => self.epoch = value.clone(),
-            ShareChange::AssignmentEpoch(value) => self.assignment = value.clone(),
-            ShareChange::Subscription(id, value) => {
-                self.members.change(id, |member| member.subscription = value.clone())
+            ShareChange::Epoch(value) => self.membership.epoch = value.clone(),
+            ShareChange::AssignmentEpoch(value) => {
+                self.membership.assignment =
+                    value.as_ref().map(|value| (value.assignment_epoch, value.assignment_timestamp))
             }
-            ShareChange::Target(id, value) => self.members.change(id, |member| member.target = value.clone()),
-            ShareChange::Current(id, value) => self.members.change(id, |member| member.current = value.clone()),
+            ShareChange::Subscription(id, value) => {
+                self.membership.change(id, |member| member.subscription = value.clone())
+            }
+            ShareChange::Target(id, value) => self.membership.change(id, |member| member.target = value.clone()),
+            ShareChange::Current(id, value) => self.membership.change(id, |member| member.current = value.clone()),
             ShareChange::Topics(value) => self.topics = value.clone(),
         }
-    }
-
-    /// Whether the records form a group, and are not just leftovers of a deleted one.
-    pub fn exists(&self) -> bool {
-        self.epoch.is_some()
-    }
-
-    /// As in Kafka, groups begin with 1, and their first members join in epoch 2.
-    pub fn epoch(&self) -> i32 {
-        self.epoch.as_ref().map_or(1, |value| value.epoch)
-    }
-
-    pub fn assignment_epoch(&self) -> i32 {
-        self.assignment.as_ref().map_or(0, |value| value.assignment_epoch)
-    }
-
-    pub(crate) fn metadata_hash(&self) -> i64 {
-        self.epoch.as_ref().map_or(0, |value| value.metadata_hash)
-    }
-
-    pub fn member(&self, id: &str) -> Option<&ShareMember> {
-        self.members.get(id)
-    }
-
-    /// All members, ordered by id.
-    pub fn members(&self) -> impl Iterator<Item = (&Str, &ShareMember)> {
-        self.members.iter()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.size() == 0
-    }
-
-    pub(crate) fn size(&self) -> usize {
-        self.members.count()
     }
 
     /// Kafka's name of the group's state.
@@ -104,12 +86,12 @@ impl ShareGroup {
 
     /// The topics that anyone subscribes to.
     pub fn subscribed_topics(&self) -> BTreeSet<Str> {
-        self.members.totals().keys().cloned().collect()
+        self.membership.totals().keys().cloned().collect()
     }
 
     /// Whether anyone subscribes to one of these topics.
     pub(crate) fn reads_any(&self, names: &[Arc<str>]) -> bool {
-        names.iter().any(|name| self.members.totals().count::<str>(name) > 0)
+        names.iter().any(|name| self.membership.totals().count::<str>(name) > 0)
     }
 
     /// The partitions for which leaders may have stored state for the group, by topic.
@@ -120,7 +102,7 @@ impl ShareGroup {
 
     /// Tombstones for everything.
     pub(crate) fn tombstones(&self) -> Vec<ShareChange> {
-        let mut changes: Vec<ShareChange> = self.members.stored().flat_map(ShareChange::removal_of).collect();
+        let mut changes: Vec<ShareChange> = self.membership.stored().flat_map(ShareChange::removal_of).collect();
         changes.extend([ShareChange::Topics(None), ShareChange::AssignmentEpoch(None), ShareChange::Epoch(None)]);
         changes
     }

@@ -2,18 +2,17 @@ mod change;
 mod totals;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 use std::sync::Arc;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_records::{
-    StreamsGroupMemberMetadataValue, StreamsGroupMetadataValue, StreamsGroupTargetAssignmentMetadataValue,
-    StreamsGroupTopologyValue, Subtopology,
+    StreamsGroupMemberMetadataValue, StreamsGroupMetadataValue, StreamsGroupTopologyValue, Subtopology,
 };
 
 pub use self::change::{Change, ChangeKey};
-use self::totals::Totals;
 use super::consumer::{LEAVES_FOR_NOW, MemberState};
-use super::members::Members;
+use super::members::{EpochRecord, Membership};
 
 /// Stored instead of the task's assignment epoch to mark it as outdated.
 pub(crate) const OUTDATED: i32 = i32::MAX;
@@ -52,12 +51,8 @@ pub type Held = BTreeMap<Task, i32>;
 /// What is stored of a streams group. As in consumer groups, each field is one record, or a map of them by their keys.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct StreamsGroup {
-    /// The group's epoch, and what its assignment was made for. Without it, there is no group.
-    pub(crate) epoch: Option<StreamsGroupMetadataValue>,
     pub(crate) topology: Option<Arc<StreamsGroupTopologyValue>>,
-    /// The epoch of the target assignment, and when it was made.
-    pub(crate) assignment: Option<StreamsGroupTargetAssignmentMetadataValue>,
-    members: Members<Member>,
+    membership: Membership<StreamsGroupMetadataValue, Member>,
 }
 
 /// What is stored of a member.
@@ -88,65 +83,41 @@ pub struct Current {
     pub has_kafkas_number: bool,
 }
 
+impl EpochRecord for StreamsGroupMetadataValue {
+    fn epoch(&self) -> i32 {
+        self.epoch
+    }
+
+    fn metadata_hash(&self) -> i64 {
+        self.metadata_hash
+    }
+}
+
+impl Deref for StreamsGroup {
+    type Target = Membership<StreamsGroupMetadataValue, Member>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.membership
+    }
+}
+
 impl StreamsGroup {
     /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
     pub(crate) fn replay(&mut self, change: &Change) {
         match change {
-            Change::Epoch(value) => self.epoch = value.clone(),
+            Change::Epoch(value) => self.membership.epoch = value.clone(),
             Change::Topology(value) => self.topology = value.clone(),
-            Change::AssignmentEpoch(value) => self.assignment = value.clone(),
-            Change::Member(id, value) => self.members.change(id, |member| member.metadata = value.clone()),
-            Change::Target(id, value) => self.members.change(id, |member| member.target = value.clone()),
-            Change::Current(id, value) => self.members.change(id, |member| {
+            Change::AssignmentEpoch(value) => {
+                self.membership.assignment =
+                    value.as_ref().map(|value| (value.assignment_epoch, value.assignment_timestamp))
+            }
+            Change::Member(id, value) => self.membership.change(id, |member| member.metadata = value.clone()),
+            Change::Target(id, value) => self.membership.change(id, |member| member.target = value.clone()),
+            Change::Current(id, value) => self.membership.change(id, |member| {
                 member.is_stable = value.as_ref().is_some_and(|current| current.is_stable());
                 member.current = value.clone();
             }),
         }
-    }
-
-    /// Whether the records form a group, and are not just leftovers of a deleted one.
-    pub fn exists(&self) -> bool {
-        self.epoch.is_some()
-    }
-
-    /// As in Kafka, groups begin with 1, and their first members join in epoch 2.
-    pub fn epoch(&self) -> i32 {
-        self.epoch.as_ref().map_or(1, |value| value.epoch)
-    }
-
-    pub fn assignment_epoch(&self) -> i32 {
-        self.assignment.as_ref().map_or(0, |value| value.assignment_epoch)
-    }
-
-    /// The wall time of the target assignment; 0 if it is not known.
-    pub(crate) fn assigned_at_ms(&self) -> i64 {
-        self.assignment.as_ref().map_or(0, |value| value.assignment_timestamp)
-    }
-
-    pub fn member(&self, id: &str) -> Option<&Member> {
-        self.members.get(id)
-    }
-
-    /// All members, ordered by id.
-    pub fn members(&self) -> impl Iterator<Item = (&Str, &Member)> {
-        self.members.iter()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.size() == 0
-    }
-
-    pub(crate) fn size(&self) -> usize {
-        self.members.count()
-    }
-
-    pub(crate) fn totals(&self) -> &Totals {
-        self.members.totals()
-    }
-
-    /// The member with this `group.instance.id`.
-    pub(crate) fn static_member(&self, instance_id: &str) -> Option<(&Str, &Member)> {
-        self.members.by_instance(instance_id)
     }
 
     /// Whether all topics are there that the topology needs, so that there can be tasks.
