@@ -1,6 +1,6 @@
 //! What `helm` makes of the chart and of people's values, without a Kubernetes.
 
-use raftsman_server::config::Settings;
+use raftsman_config::Settings;
 use raftsman_testkit::{Need, require};
 
 use super::rig::{assert_has, run, try_run};

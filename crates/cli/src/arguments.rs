@@ -41,72 +41,14 @@ pub enum Command {
     /// What the pods of the Helm chart run.
     #[command(subcommand, hide = true)]
     Kubernetes(crate::kubernetes::KubernetesCommand),
-    /// Create, list, describe, change and delete topics, as kafka-topics.sh does.
-    KafkaTopics(crate::topics::TopicsArguments),
-    /// List, describe and delete consumer groups and move their offsets, as
-    /// kafka-consumer-groups.sh does.
-    KafkaConsumerGroups(crate::consumer_groups::ConsumerGroupsArguments),
-    /// List, describe and delete share groups and move their offsets, as kafka-share-groups.sh does.
-    KafkaShareGroups(crate::share_groups::ShareGroupsArguments),
-    /// List, describe, reset and delete groups of Kafka Streams applications, as kafka-streams-groups.sh does.
-    KafkaStreamsGroups(crate::streams_groups::StreamsGroupsArguments),
-    /// Show and change settings of topics, brokers and others, as kafka-configs.sh does.
-    KafkaConfigs(crate::configs::ConfigsArguments),
-    /// Add, remove and list ACLs, as kafka-acls.sh does.
-    KafkaAcls(crate::acls::AclsArguments),
-    /// Print offsets of partitions, as kafka-get-offsets.sh does.
-    KafkaGetOffsets(crate::get_offsets::GetOffsetsArguments),
-    /// List groups of all kinds, as kafka-groups.sh does.
-    KafkaGroups(crate::groups::GroupsArguments),
-    /// Choose which of their own metrics clients send, as kafka-client-metrics.sh does.
-    KafkaClientMetrics(crate::client_metrics::ClientMetricsArguments),
-    /// Create, renew, end and list delegation tokens, as kafka-delegation-tokens.sh does.
-    KafkaDelegationTokens(crate::delegation_tokens::DelegationTokensArguments),
-    /// Elect leaders of partitions, as kafka-leader-election.sh does.
-    KafkaLeaderElection(crate::leader_election::LeaderElectionArguments),
-    /// Show which requests the brokers serve, as kafka-broker-api-versions.sh does.
-    KafkaBrokerApiVersions(crate::broker_api_versions::BrokerApiVersionsArguments),
-    /// Print a cluster's id and nodes, or forget a broker, as kafka-cluster.sh does.
-    KafkaCluster(crate::kafka_cluster::KafkaClusterArguments),
-    /// Show the state of the controllers, as kafka-metadata-quorum.sh does.
-    KafkaMetadataQuorum(crate::metadata_quorum::MetadataQuorumArguments),
-    /// Show and change levels of features, as kafka-features.sh does.
-    KafkaFeatures(crate::features::FeaturesArguments),
-    /// Show transactions and end hanging ones, as kafka-transactions.sh does.
-    KafkaTransactions(crate::transactions::TransactionsArguments),
-    /// Move replicas to other brokers, as kafka-reassign-partitions.sh does.
-    KafkaReassignPartitions(crate::reassign_partitions::ReassignPartitionsArguments),
-    /// Let a Kafka Streams application start over, as kafka-streams-application-reset.sh does.
-    KafkaStreamsApplicationReset(crate::streams_reset::StreamsResetArguments),
+    #[command(flatten)]
+    Tool(Box<raftsman_tools::Tool>),
     /// Show a node's directories and draw ids, as kafka-storage.sh does.
     KafkaStorage(crate::storage::StorageArguments),
     /// Start a node, as kafka-server-start.sh does.
     KafkaServerStart(crate::server_process::ServerStartArguments),
     /// Stop the nodes on this machine, as kafka-server-stop.sh does.
     KafkaServerStop(crate::server_process::ServerStopArguments),
-    /// Delete the oldest records of partitions, as kafka-delete-records.sh does.
-    KafkaDeleteRecords(crate::delete_records::DeleteRecordsArguments),
-    /// Show which replicas the brokers' log directories hold, as kafka-log-dirs.sh does.
-    KafkaLogDirs(crate::log_dirs::LogDirsArguments),
-    /// Show what is in the files of a log, as kafka-dump-log.sh does.
-    #[command(alias = "kafka-dump-log")]
-    DumpLog(crate::dump_log::DumpLogArguments),
-    /// Send lines from standard input to a topic, as kafka-console-producer.sh does.
-    KafkaConsoleProducer(crate::console_producer::ProducerArguments),
-    /// Print the records of a topic, as kafka-console-consumer.sh does.
-    KafkaConsoleConsumer(crate::console_consumer::ConsumerArguments),
-    /// Print records as a member of a share group, as kafka-console-share-consumer.sh does.
-    KafkaConsoleShareConsumer(crate::console_share_consumer::ShareConsumerArguments),
-    /// Measure how fast records are written, as kafka-producer-perf-test.sh does.
-    KafkaProducerPerfTest(crate::performance::ProducerPerformanceArguments),
-    /// Measure how fast records are read, as kafka-consumer-perf-test.sh does.
-    KafkaConsumerPerfTest(crate::performance::ConsumerPerformanceArguments),
-    /// Measure how long records take from a producer to a consumer, as kafka-e2e-latency.sh does.
-    KafkaE2eLatency(crate::performance::LatencyArguments),
-    /// Write counted records and print what becomes of each, as kafka-verifiable-producer.sh does.
-    KafkaVerifiableProducer(crate::verifiable::VerifiableProducerArguments),
-    /// Read records in a group and print what happens, as kafka-verifiable-consumer.sh does.
-    KafkaVerifiableConsumer(crate::verifiable::VerifiableConsumerArguments),
     /// Print the completion of a shell.
     Completion(crate::manual::CompletionArguments),
     /// Print this program's page for `man`.

@@ -9,11 +9,10 @@ use raftsman_metadata::TopicSource;
 use raftsman_protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
 };
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::{ConnectionArguments, Table, TableStyle, describe_unserved};
+use raftsman_tools::output::say;
 use raftsman_types::{TopicId, TopicPartition, Uuid};
-
-use crate::failure::Failure;
-use crate::kafka::{ConnectionArguments, Table, TableStyle, describe_unserved};
-use crate::output::say;
 
 const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 /// How long the brokers may take to open the replicas.

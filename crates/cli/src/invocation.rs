@@ -8,10 +8,10 @@ use std::process::ExitCode;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory};
 use raftsman_settings::syntax::similar;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::complain;
 
 use crate::arguments::Arguments;
-use crate::failure::Failure;
-use crate::output::complain;
 
 /// The main classes of Kafka's tools that tutorials name, by the last part, and the tool each
 /// belongs to.

@@ -4,9 +4,8 @@ use std::process::ExitCode;
 
 use clap::Command;
 use clap_complete::Shell;
-
-use crate::failure::Failure;
-use crate::output::say;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::say;
 
 /// `raftsman completion`.
 #[derive(Debug, clap::Args)]

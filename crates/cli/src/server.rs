@@ -6,12 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Args;
-use raftsman_server::config::process_environment;
+use raftsman_config::process_environment;
 use raftsman_server::{Server, ServerConfig, ServerHandle, Warning, logging};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::key_value;
 use tokio::signal::unix::{SignalKind, signal};
-
-use crate::failure::Failure;
-use crate::kafka::key_value;
 
 /// `raftsman server`.
 #[derive(Debug, Args)]
@@ -31,7 +30,7 @@ pub struct ServerArguments {
 pub fn run(arguments: &ServerArguments, log_level: Option<&str>) -> ExitCode {
     // Before any thread: a node that belongs to `cluster` or `demo` ends with it.
     if let Err(error) = crate::cluster::die_with_parent() {
-        crate::output::complain!("this node may outlive the cluster that started it: {error}");
+        raftsman_tools::output::complain!("this node may outlive the cluster that started it: {error}");
     }
     logging::start_for_node(log_level, arguments.log_format);
     serve(arguments).unwrap_or_else(|failure| {
@@ -49,7 +48,7 @@ fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
         .build()
         .map_err(Failure::system("cannot start a runtime"))?;
     let starting = EndAtSignals::begin()?;
-    let node = Server::start(config, None)?;
+    let node = Server::start(config, None).map_err(|error| Failure::Said(error.to_string()))?;
     let end = runtime.block_on(wait_for_end(&node, starting))?;
     match end {
         End::Signal(name) => {

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
 use clap::Args;
-use raftsman_server::config::read_text;
+use raftsman_config::read_text;
 use raftsman_settings::syntax::properties;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::key_value;
+use raftsman_tools::output::say;
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::failure::Failure;
-use crate::kafka::key_value;
-use crate::output::say;
 use crate::server::ServerArguments;
 
 /// `raftsman kafka-server-start`.

@@ -6,15 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use raftsman_config::{process_environment, read_text};
 use raftsman_sasl::FirstUser;
-use raftsman_server::config::{process_environment, read_text};
 use raftsman_server::{ServerConfig, store_first_users};
 use raftsman_settings::syntax::properties;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::features::{print_dependencies, print_mapping};
+use raftsman_tools::output::{complain, say};
 use raftsman_types::Uuid;
-
-use crate::failure::Failure;
-use crate::features::{print_dependencies, print_mapping};
-use crate::output::{complain, say};
 
 /// The commands of kafka-storage.sh.
 #[derive(Debug, Clone, Subcommand)]

@@ -5,12 +5,11 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{ArgGroup, Args};
-use raftsman_server::config::process_environment;
+use raftsman_config::process_environment;
 use raftsman_server::{ServerConfig, logging, takeover};
-
-use crate::failure::Failure;
-use crate::kafka::key_value;
-use crate::output::say;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::key_value;
+use raftsman_tools::output::say;
 
 /// `raftsman takeover`.
 #[derive(Debug, Args)]

@@ -13,10 +13,10 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderName};
 use raftsman_broker::cluster::Status as BrokerStatus;
+use raftsman_config::BearerToken;
 use raftsman_metadata::{Authorizer, MetadataImage};
 use tokio::sync::watch;
 
-use crate::metrics::token::BearerToken;
 use crate::metrics::{self, Measured};
 
 /// The health of a node.

@@ -18,6 +18,5 @@ pub use console::ConsoleOptions;
 pub use health::{NodeHandles, Status};
 pub use listeners::{HttpThread, serve_health};
 pub use metrics::Measured;
-pub use metrics::token::BearerToken;
-pub use proxy::{ProxyMetrics, ProxyOptions, json as proxy_json};
+pub use proxy::{ProxyMetrics, json as proxy_json};
 pub use router::proxy::proxy_routes;

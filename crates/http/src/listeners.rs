@@ -8,13 +8,14 @@ use std::time::Duration;
 
 use axum::Router;
 use raftsman_broker::api::BrokerState;
+use raftsman_config::ProxyOptions;
 use raftsman_net::listener::{Acceptor, HttpLimits, ListeningSocket, serve_http};
 use raftsman_net::panics::contain;
 use tokio::sync::oneshot;
 
 use crate::console::{ConsoleOptions, LOGGER, Parts};
 use crate::health::NodeHandles;
-use crate::proxy::{Proxy, ProxyMetrics, ProxyOptions};
+use crate::proxy::{Proxy, ProxyMetrics};
 use crate::registry::RegistryEndpoint;
 use crate::router;
 

@@ -45,7 +45,7 @@ pub use dial::{Patience, Provider, TokenSource};
 pub use dispatcher::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 pub use exchange::{Exchange, ExchangeError, PipelinedExchange, ServedVersions};
 pub use limits::controller::ControllerLimiter;
-pub use listener_security::{ListenerSecurity, PreviousProtocol};
+pub use listener_security::{ListenerSecurity, PreviousProtocol, SecurityProtocol};
 pub use metrics::{ListenerMetrics, NetworkMetrics};
 pub use provisional::ProvisionalAuth;
 pub use raftsman_sasl::Mechanism;

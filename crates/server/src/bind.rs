@@ -3,9 +3,8 @@
 
 use std::io;
 
+use raftsman_config::Endpoint;
 use raftsman_net::listener::ListeningSocket;
-
-use crate::config::Endpoint;
 
 /// Why a listener cannot be opened.
 #[derive(Debug, thiserror::Error)]

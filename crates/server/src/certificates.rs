@@ -7,11 +7,10 @@ use std::time::{Duration, Instant, SystemTime};
 
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_broker::config::{Stores, altered_stores};
+use raftsman_config::{ConfigError, ServerConfig, tls_settings};
 use raftsman_net::{ClientAuth, ClientTls, ServerTls, TlsSettings};
 use raftsman_settings::listener;
 use raftsman_types::BrokerId;
-
-use crate::config::{ConfigError, ServerConfig, tls_settings};
 
 /// How often files are checked for changes. Altered settings apply at once.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

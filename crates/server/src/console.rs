@@ -3,10 +3,10 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use raftsman_broker::BrokerHandle;
+use raftsman_config::{ConsoleConfig, ServerConfig, join_host_port};
 use raftsman_http::{ConsoleOptions, HttpThread};
 use raftsman_net::listener::ListeningSocket;
 
-use crate::config::{ConsoleConfig, ServerConfig, join_host_port};
 use crate::node_security::NodeSecurity;
 
 /// Starts the console, if the node has one. A failure is only logged, because the node works

@@ -1,7 +1,6 @@
 use raftsman_broker::config::{Assignor, Bounded, ConsumerGroupConfig};
+use raftsman_config::{ConfigError, Settings};
 use raftsman_settings::{List, Setting, node};
-
-use crate::config::{ConfigError, Settings};
 
 /// The settings of consumer groups (KIP-848).
 ///
@@ -69,7 +68,7 @@ fn assignors(settings: &Settings) -> Vec<Assignor> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::ServerConfig;
+    use raftsman_config::ServerConfig;
 
     fn of(overrides: &[(&str, &str)]) -> ConsumerGroupConfig {
         let overrides: Vec<_> = overrides.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();

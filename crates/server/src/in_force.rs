@@ -1,9 +1,9 @@
 use std::collections::BTreeMap;
 
 use raftsman_broker::config::NetworkConfig;
+use raftsman_config::{Endpoint, ServerConfig, join_host_port};
 use raftsman_settings::node;
 
-use crate::config::{Endpoint, ServerConfig, join_host_port};
 use crate::share_groups::{min_insync_replicas, replication_factor};
 
 /// The values that DescribeConfigs has to return for settings whose value in force is neither the

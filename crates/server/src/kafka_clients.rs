@@ -9,12 +9,12 @@ use raftsman_broker::BrokerConfig;
 use raftsman_broker::api::controllers::{ControllerApis, ControllerNode};
 use raftsman_broker::cluster::{MetadataCache, MetadataCredentials};
 use raftsman_broker::config::{ListenerConfig, NetworkConfig};
+use raftsman_config::ServerConfig;
 use raftsman_controller::KafkaClients;
 use raftsman_net::{NetworkThreads, ProvisionalAuth};
 use raftsman_settings::node;
 use raftsman_types::BrokerId;
 
-use crate::config::ServerConfig;
 use crate::in_force::in_force;
 use crate::logging;
 use crate::network::{Machine, network};

@@ -1,13 +1,12 @@
-//! Runs a node: reads its configuration, prepares its data directories, and starts and stops its
+//! Runs a node: prepares its data directories, and starts and stops its
 //! broker, its controller and its HTTP listeners.
 //!
-//! Reading order: [`config`], then [`Server::start`] (how the parts are started), then `supervisor`
+//! Reading order: [`Server::start`] (how the parts are started), then `supervisor`
 //! (what happens while they run).
 
 pub mod backup;
 mod bind;
 mod certificates;
-pub mod config;
 mod console;
 mod consumer_groups;
 mod directories;
@@ -20,6 +19,8 @@ mod links;
 pub mod logging;
 mod network;
 mod node_security;
+#[cfg(test)]
+mod node_security_tests;
 mod panics;
 mod remote;
 mod rest;
@@ -34,10 +35,10 @@ mod users;
 mod wiring;
 
 pub use bind::BindError;
-pub use config::{ConfigError, ServerConfig, Warning};
 pub use directories::DirectoriesError;
 pub use panics::end_process_at_panics;
 pub use raftsman_broker::BoundListener;
+pub use raftsman_config::{ConfigError, ServerConfig, Warning};
 pub use raftsman_http::Status;
 pub use server::{Server, ServerHandle, StartError};
 pub use users::store_first_users;

@@ -10,12 +10,11 @@ use std::net::{IpAddr, ToSocketAddrs};
 use std::time::Duration;
 
 use raftsman_broker::config::{BROKERS_ROOM, MAX_CONNECTIONS, NetworkConfig};
+use raftsman_config::{ConfigError, Settings};
 use raftsman_controller::ListenerLimits;
 use raftsman_net::LimitsOfListener;
 use raftsman_settings::node;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-
-use crate::config::{ConfigError, Settings};
 
 /// The lowest default of `queued.max.request.bytes`, on machines with little memory.
 const QUEUED_MAX_BYTES_MIN: usize = 64 << 20;

@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use raftsman_broker::config::SecurityProtocol;
+use raftsman_config::{
+    CONSOLE, ConfigError, HEALTH, NodeTraffic, PROXY, REGISTRY, ServerConfig, is_https, login, sasl_server,
+    with_own_users,
+};
 use raftsman_metadata::Authorizer;
+use raftsman_net::SecurityProtocol;
 use raftsman_net::{ListenerSecurity, Login, PreviousProtocol, Security, ServerTls};
 use raftsman_settings::node;
 use raftsman_types::Principal;
 
 use crate::certificates::Certificates;
-use crate::config::{
-    CONSOLE, ConfigError, HEALTH, NodeTraffic, PROXY, REGISTRY, ServerConfig, is_https, login, sasl_server,
-    with_own_users,
-};
 use crate::logging;
 
 /// The keys, users and logins of a node, read from its files.

@@ -6,10 +6,9 @@ use std::time::Duration;
 use raftsman_broker::config::RemoteConfig;
 use raftsman_broker::{BrokerHandle, metadata_is_current};
 use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
+use raftsman_config::{ConfigError, ServerConfig};
 use raftsman_metadata::{ConfigResourceType, MetadataImage, StaticSettings};
 use raftsman_settings::{Setting, node, topic};
-
-use crate::config::{ConfigError, ServerConfig};
 
 /// Opens the bucket, without a request to it. `None` if the node has no broker or the feature is off.
 ///

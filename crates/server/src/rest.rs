@@ -4,11 +4,11 @@
 use std::io;
 
 use raftsman_broker::BrokerHandle;
+use raftsman_config::{RestListener, ServerConfig, join_host_port};
 use raftsman_http::HttpThread;
 use raftsman_net::listener::ListeningSocket;
 use raftsman_settings::{Setting, node};
 
-use crate::config::{RestListener, ServerConfig, join_host_port};
 use crate::console::own_address;
 use crate::node_security::NodeSecurity;
 

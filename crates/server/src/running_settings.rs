@@ -2,12 +2,12 @@
 //! replication are not among them: the replicas read those from the metadata themselves.
 
 use raftsman_broker::BrokerHandle;
+use raftsman_config::Settings;
 use raftsman_metadata::{ConfigResource, MetadataImage, Settings as Altered};
 use raftsman_settings::MissingProtection;
 use raftsman_types::BrokerId;
 use tokio::sync::oneshot;
 
-use crate::config::Settings;
 use crate::network::{Machine, network};
 use crate::wiring::cleaner;
 

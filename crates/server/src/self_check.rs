@@ -3,9 +3,8 @@
 
 use std::time::Duration;
 
+use raftsman_config::join_host_port;
 use raftsman_net::{Security, connect};
-
-use crate::config::join_host_port;
 
 /// Longer than a connection takes in any network that a node should be in.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

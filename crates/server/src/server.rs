@@ -3,12 +3,12 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 
 use raftsman_broker::{BoundListener, Broker, BrokerConfig};
+use raftsman_config::{CONSOLE, ConfigError, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
 use raftsman_controller::{Controller, ControllerHandle};
 use raftsman_http::Status;
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind};
-use crate::config::{CONSOLE, ConfigError, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
 use crate::directories::{Directories, DirectoriesError};
 use crate::network::raise_open_files;
 use crate::node_security::NodeSecurity;

@@ -1,9 +1,9 @@
 use std::time::Duration;
 
 use raftsman_broker::config::{Limit, ShareConfig, ShareGroupConfig};
+use raftsman_config::{ConfigError, ServerConfig, Settings};
 use raftsman_settings::{Setting, node};
 
-use crate::config::{ConfigError, ServerConfig, Settings};
 use crate::consumer_groups::bounded;
 
 /// The settings of share groups.

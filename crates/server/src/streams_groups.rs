@@ -1,7 +1,7 @@
 use raftsman_broker::config::{Bounded, StreamsGroupConfig};
+use raftsman_config::{ConfigError, Settings};
 use raftsman_settings::node;
 
-use crate::config::{ConfigError, Settings};
 use crate::consumer_groups::bounded;
 
 /// The settings of streams groups.
@@ -56,7 +56,7 @@ pub(crate) fn streams_groups(settings: &Settings) -> Result<StreamsGroupConfig, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::ServerConfig;
+    use raftsman_config::ServerConfig;
 
     #[test]
     fn settings_reach_streams_groups() {

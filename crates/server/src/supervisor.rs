@@ -4,12 +4,12 @@ use std::thread::JoinHandle;
 use std::time::SystemTime;
 
 use raftsman_broker::BrokerHandle;
+use raftsman_config::{ServerConfig, Settings};
 use raftsman_controller::ControllerHandle;
 use raftsman_http::{HttpThread, Measured, NodeHandles, Status};
 use tokio::sync::{oneshot, watch};
 
 use crate::certificates::Certificates;
-use crate::config::{ServerConfig, Settings};
 use crate::directories::Directories;
 use crate::node_security::NodeSecurity;
 use crate::self_check::{AdvertisedAddress, warn_of_unreachable};

@@ -6,11 +6,10 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use raftsman_config::{ConfigError, ServerConfig, Settings};
 use raftsman_metadata::ScramUsers;
 use raftsman_sasl::{FirstUser, TokenKey};
 use raftsman_settings::node;
-
-use crate::config::{ConfigError, ServerConfig, Settings};
 
 /// The file in `metadata.log.dir` with the users of `kafka-storage format --add-scram`.
 const FIRST_USERS_FILE: &str = "first-users";

@@ -8,12 +8,12 @@ use raftsman_broker::BrokerConfig;
 use raftsman_broker::config::{
     CleanerConfig, GroupConfig, ListenerConfig, TransactionConfig, TransactionsConfig, Window,
 };
+use raftsman_config::{ConfigError, Endpoint, ServerConfig, Settings};
 use raftsman_controller::decide::{ClusterSettings, TokenSettings};
 use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use raftsman_settings::{Setting, Value, node};
 use raftsman_types::{BrokerId, DirectoryId};
 
-use crate::config::{ConfigError, Endpoint, ServerConfig, Settings};
 use crate::consumer_groups::consumer_groups;
 use crate::directories::Directories;
 use crate::in_force::in_force;

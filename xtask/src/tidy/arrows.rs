@@ -43,7 +43,10 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("client", &["types", "sasl", "records", "protocol", "net"]),
-    ("http", &["types", "settings", "metadata", "net", "replica", "broker", "controller", "client", "schemas"]),
+    (
+        "http",
+        &["types", "settings", "metadata", "net", "replica", "broker", "controller", "client", "schemas", "config"],
+    ),
     (
         "server",
         &[
@@ -61,13 +64,22 @@ const ARROWS: &[(&str, &[&str])] = &[
             "takeover",
             "tiering",
             "bucket",
+            "config",
+        ],
+    ),
+    ("config", &["types", "sasl", "net", "metadata", "settings"]),
+    (
+        "tools",
+        &[
+            "tiering", "types", "records", "protocol", "sasl", "net", "client", "config", "log", "metadata",
+            "settings", "schemas",
         ],
     ),
     (
         "cli",
         &[
-            "types", "settings", "records", "protocol", "tls", "sasl", "net", "client", "rpc", "log", "metadata",
-            "balancer", "schemas", "server", "tiering", "bucket",
+            "types", "records", "protocol", "tls", "sasl", "net", "client", "config", "tools", "metadata", "settings",
+            "balancer", "schemas", "server", "bucket", "tiering",
         ],
     ),
 ];

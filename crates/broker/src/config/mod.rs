@@ -17,7 +17,7 @@ use raftsman_sasl::TokenKey;
 use raftsman_types::BrokerId;
 
 pub use group::{Assignor, Bounded, ConsumerGroupConfig, GroupConfig, StreamsGroupConfig};
-pub use listener::{ListenerConfig, SecurityProtocol};
+pub use listener::ListenerConfig;
 pub use loggers::{LogLevel, Loggers, NoLoggers, NoSuchLogger};
 pub use raftsman_net::{BROKERS_ROOM, Login, MAX_CONNECTIONS, NetworkConfig, SaslServer, Security};
 pub use raftsman_quota::Window;

@@ -1,7 +1,6 @@
 use clap::Args;
-
-use crate::failure::Failure;
-use crate::kafka::ConnectionArguments;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::ConnectionArguments;
 
 /// Where a cluster on this machine is.
 const USUAL_SERVER: &str = "127.0.0.1:9092";

@@ -3,10 +3,9 @@
 use raftsman_balancer::Plan;
 use raftsman_client::{Client, ConfigChange, ConfigResource, ResourceKind};
 use raftsman_settings::node;
+use raftsman_tools::departure::vote_warning;
+use raftsman_tools::output::{complain, say};
 use raftsman_types::BrokerId;
-
-use crate::departure::vote_warning;
-use crate::output::{complain, say};
 
 const CORDONED: &str = node::CORDONED_LOG_DIRS.name();
 

@@ -4,6 +4,8 @@ use std::time::{Duration, Instant};
 
 use raftsman_balancer::{Plan, Reason, plan};
 use raftsman_client::{Client, ElectionType};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::{complain, count, say};
 use raftsman_types::{BrokerId, TopicPartition};
 
 use super::BalanceArguments;
@@ -13,8 +15,6 @@ use super::limits::{self, LOOK_EVERY, PATIENCE};
 use super::progress::Progress;
 use super::survey::ClusterSnapshot;
 use super::tables;
-use crate::failure::Failure;
-use crate::output::{complain, count, say};
 
 /// Partitions that move at the same time. Few, so that an interrupted command has little to cancel.
 const AT_ONCE: usize = 20;

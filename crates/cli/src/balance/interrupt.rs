@@ -1,10 +1,9 @@
 use std::time::Duration;
 
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::complain;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
-
-use crate::failure::Failure;
-use crate::output::complain;
 
 /// The exit code of a program that Ctrl-C ended.
 pub const INTERRUPTED: u8 = 130;

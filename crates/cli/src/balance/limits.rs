@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, ConfigChange, ConfigEntry, ConfigResource, ConfigSource, ResourceKind};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::reassign_partitions::plan::Plan as Assignment;
+use raftsman_tools::reassign_partitions::throttle::{FOLLOWERS, LEADERS, RATES, throttled_replicas};
 use raftsman_types::ErrorCode;
-
-use crate::failure::Failure;
-use crate::reassign_partitions::plan::Plan as Assignment;
-use crate::reassign_partitions::throttle::{FOLLOWERS, LEADERS, RATES, throttled_replicas};
 
 /// How often the cluster is asked which moves are over.
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(250);

@@ -19,10 +19,10 @@ use std::process::ExitCode;
 
 pub use arguments::BalanceArguments;
 
-use crate::failure::Failure;
-use crate::output::say;
-use crate::reassign_partitions::plan::to_json;
 use arguments::Action;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::say;
+use raftsman_tools::reassign_partitions::plan::to_json;
 use survey::ClusterSnapshot;
 
 /// Runs the command.

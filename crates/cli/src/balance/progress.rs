@@ -1,9 +1,10 @@
 use std::io::{IsTerminal, Write, stdout};
 use std::time::{Duration, Instant};
 
+use raftsman_tools::output::count;
+use raftsman_tools::output::say;
+
 use super::tables::size;
-use crate::output::count;
-use crate::output::say;
 
 /// How often a line is printed where nobody can rewrite it.
 const LINE_EVERY: Duration = Duration::from_secs(10);

@@ -8,13 +8,13 @@ use raftsman_client::{
 };
 use raftsman_metadata::BalancerSettings;
 use raftsman_settings::node;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::complain;
+use raftsman_tools::output::count;
+use raftsman_tools::reassign_partitions::plan::Plan as Assignment;
 use raftsman_types::{BrokerId, ErrorCode, TopicPartition};
 
 use super::BalanceArguments;
-use crate::failure::Failure;
-use crate::output::complain;
-use crate::output::count;
-use crate::reassign_partitions::plan::Plan as Assignment;
 
 /// A cluster at one moment, as far as balancing needs it.
 #[derive(Debug, Clone, Default)]

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use raftsman_balancer::{Broker, BrokerAvailability, Load, Move, Plan, Reason, Space, loads};
+use raftsman_tools::kafka::{Table, TableStyle};
+use raftsman_tools::output::count;
+use raftsman_tools::output::say;
 use raftsman_types::BrokerId;
 
 use super::survey::ClusterSnapshot;
-use crate::kafka::{Table, TableStyle};
-use crate::output::count;
-use crate::output::say;
 
 /// More moves than this are counted, not listed.
 const MOST_ROWS: usize = 20;

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use raftsman_client::Security;
 use raftsman_settings::node;
+use raftsman_tools::kafka::ClientProperties;
 
 use super::layout::NodeLayout;
-use crate::kafka::ClientProperties;
 use crate::secure::{self, JAVA_CLIENT, NODE_KEYSTORE};
 
 /// The distance from a node's port for controllers to its port for brokers.

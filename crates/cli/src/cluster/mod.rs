@@ -20,17 +20,16 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use raftsman_client::Security;
+use raftsman_config::ServerConfig;
 use raftsman_net::listener::ListeningSocket;
-use raftsman_server::ServerConfig;
-
-use crate::output::{complain, program, say};
+use raftsman_tools::output::{complain, program, say};
+use raftsman_tools::signals::EndSignals;
 
 use layout::NodeLayout;
 pub use layout::{NodeLocation, bootstrap_servers, lay_out};
 pub use node::Node;
 pub use parent::die_with_parent;
 pub use readiness::{ask_each, client_of, judge};
-pub use supervisor::EndSignals;
 
 /// How long to wait for the cluster to serve. Waiting longer would not help.
 const READY_WITHIN: Duration = Duration::from_secs(60);

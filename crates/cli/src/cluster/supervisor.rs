@@ -1,12 +1,12 @@
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use raftsman_tools::output::say;
+use raftsman_tools::signals::EndSignals;
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::Instant;
 
 use super::node::Node;
-
-use crate::output::say;
 
 /// The delay before a node is restarted: long enough to watch the others continue.
 pub const RESTART_AFTER: Duration = Duration::from_secs(3);
@@ -16,33 +16,6 @@ const RESTART_AFTER_AT_MOST: Duration = Duration::from_secs(30);
 const RAN_WELL: Duration = Duration::from_secs(30);
 /// How long nodes may take to hand over their work before they are killed.
 const STOPPING: Duration = Duration::from_secs(10);
-
-/// The signals that end a command which has nodes.
-#[derive(Debug)]
-pub struct EndSignals {
-    all: [Signal; 3],
-}
-
-impl EndSignals {
-    /// Ctrl-C, SIGTERM and a closed terminal, from now on.
-    ///
-    /// # Errors
-    /// The kernel refuses.
-    pub fn listen() -> std::io::Result<EndSignals> {
-        let all = [signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?, signal(SignalKind::hangup())?];
-        Ok(EndSignals { all })
-    }
-
-    /// Waits for one of them.
-    pub async fn received(&mut self) {
-        let [interrupt, terminate, hangup] = &mut self.all;
-        tokio::select! {
-            _ = interrupt.recv() => (),
-            _ = terminate.recv() => (),
-            _ = hangup.recv() => (),
-        }
-    }
-}
 
 /// The delay before restarting a node that has ended this many times soon after its start.
 fn restart_delay(short_runs: u32) -> Duration {

@@ -3,10 +3,10 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::cluster::NodeLocation;
 use raftsman_net::listener::ListeningSocket;
+use raftsman_tools::output::complain;
 
-use crate::output::complain;
+use crate::cluster::NodeLocation;
 
 /// A folder for the data of one demo, removed in the end unless it is worth looking at.
 #[derive(Debug)]

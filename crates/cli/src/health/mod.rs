@@ -14,18 +14,18 @@ use std::time::Duration;
 
 use clap::Args;
 use raftsman_client::{Client, ClientOptions};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::{ClientProperties, block_on};
+use raftsman_tools::output::say;
 use tokio::time::{Instant, timeout_at};
 
-use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on};
-use crate::output::say;
 use report::Report;
 
 /// `raftsman health`.
 #[derive(Debug, Args)]
 pub struct HealthArguments {
     /// The cluster, host:port with commas between.
-    #[arg(long, default_value = "127.0.0.1:9092", value_name = "HOST:PORT", value_parser = crate::kafka::servers)]
+    #[arg(long, default_value = "127.0.0.1:9092", value_name = "HOST:PORT", value_parser = raftsman_tools::kafka::servers)]
     pub bootstrap_server: String,
     /// A file with properties of the client, such as its login.
     #[arg(long, value_name = "FILE")]

@@ -1,9 +1,9 @@
 use raftsman_client::{ClusterDescription, Metadata};
+use raftsman_tools::kafka::describe_unserved;
 
 use super::directories::Directories;
 use super::leaders::Leaders;
 use super::quorum::Quorum;
-use crate::kafka::describe_unserved;
 
 /// What there is to say about a cluster.
 #[derive(Debug)]

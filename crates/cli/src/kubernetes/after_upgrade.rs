@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use raftsman_client::{ClientError, ConfigChange, ConfigResource, ResourceKind};
 use raftsman_settings::node;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::{count, say};
 use raftsman_types::ErrorCode;
 
 use super::release::Release;
 use super::users::Users;
-use crate::failure::Failure;
-use crate::output::{count, say};
 
 const PATIENCE: Duration = Duration::from_mins(10);
 const PAUSE: Duration = Duration::from_secs(2);

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use raftsman_net::{HttpClient, HttpLimits};
 use raftsman_settings::node;
+use raftsman_tools::failure::Failure;
 use serde_json::Value;
-
-use crate::failure::Failure;
 
 const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const URL: &str = "https://kubernetes.default.svc";

@@ -2,12 +2,12 @@
 //! upgrade can still repair a cluster that is down.
 
 use clap::Args;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::count;
 
 use super::api;
 use super::layout::NODES_PORT;
 use super::release::Release;
-use crate::failure::Failure;
-use crate::output::count;
 
 #[derive(Debug, Args)]
 pub struct BeforeUpgradeArguments {

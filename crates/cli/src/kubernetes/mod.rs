@@ -14,9 +14,8 @@ mod users;
 use std::process::ExitCode;
 
 use clap::Subcommand;
-
-use crate::failure::Failure;
-use crate::kafka::block_on;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::block_on;
 
 /// `raftsman kubernetes`.
 #[derive(Debug, Subcommand)]

@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Args;
+use raftsman_config::{Settings, process_environment};
 use raftsman_net::{ServerTls, TlsSettings, join_host_port};
-use raftsman_server::config::{Settings, process_environment};
 use raftsman_settings::{listener, node};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::block_on;
 
 use super::api;
 use super::layout::{CLIENTS_PORT, CONTROLLER_PORT, EXTERNAL_PORT, Layout, NODES_PORT};
 use super::users::Users;
-use crate::failure::Failure;
-use crate::kafka::block_on;
 use crate::server::{self, ServerArguments};
 
 #[derive(Debug, Args)]

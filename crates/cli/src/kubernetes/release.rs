@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use raftsman_client::{Client, ClientOptions};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::ClientProperties;
 
 use super::layout::{CONTROLLER_PORT, Layout, NODES_PORT};
-use crate::failure::Failure;
-use crate::kafka::ClientProperties;
 
 #[derive(Debug, Args)]
 pub struct Release {

@@ -5,12 +5,12 @@ use std::path::Path;
 use std::{fs, io};
 
 use raftsman_client::{Client, ClientError};
+use raftsman_config::read_text;
 use raftsman_sasl::SCRAM_ITERATIONS;
-use raftsman_server::config::read_text;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::{count, say};
 use raftsman_types::{ErrorCode, ScramMechanism};
 
-use crate::failure::Failure;
-use crate::output::{count, say};
 use crate::secure::first_user;
 
 /// Passwords by user. There is at least one.

@@ -8,11 +8,11 @@ use raftsman_metadata::{MetadataImage, RemoteLog, StaticSettings};
 use raftsman_records::{BatchError, Record, split_batches};
 use raftsman_server::backup::Snapshot;
 use raftsman_tiering::{Aborted, BucketError, Folder, SnapshotName, StoredLog, is_incomplete};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::count;
 use raftsman_types::{TopicId, TopicIdPartition};
 
 use super::RestoreArguments;
-use crate::failure::Failure;
-use crate::output::count;
 
 pub(super) struct Backup<'a> {
     pub bucket: &'a ObjectBucket,

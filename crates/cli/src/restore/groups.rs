@@ -10,12 +10,12 @@ use raftsman_protocol::messages::offset_commit_record::{OffsetCommitKey, OffsetC
 use raftsman_protocol::messages::share_state_records::{ShareSnapshotKey, ShareSnapshotValue, ShareUpdateValue};
 use raftsman_protocol::{DecodeError, Message, Reader};
 use raftsman_records::Record;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::{count, say};
 use raftsman_types::{ErrorCode, Offset, TopicId, TopicPartition};
 
 use super::Restore;
 use super::plan::Plan;
-use crate::failure::Failure;
-use crate::output::{count, say};
 
 const GROUPS_AT_ONCE: usize = 16;
 

@@ -6,13 +6,13 @@ use futures::{StreamExt, TryStreamExt, stream};
 use raftsman_bucket::ObjectBucket;
 use raftsman_metadata::RemoteLog;
 use raftsman_tiering::{Bucket, BucketError, Folder, SnapshotName};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::{Table, TableStyle};
+use raftsman_tools::output::say;
 use raftsman_types::{TopicId, TopicIdPartition};
 
 use super::RestoreArguments;
 use super::backup::{Backup, find, last_of_earlier_generations, time_of};
-use crate::failure::Failure;
-use crate::kafka::{Table, TableStyle};
-use crate::output::say;
 
 const MANIFESTS_AT_ONCE: usize = 32;
 

@@ -23,15 +23,14 @@ use std::process::ExitCode;
 use clap::Args;
 use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
 use raftsman_client::{Client, ConfigResource, ResourceKind};
+use raftsman_config::resolve_placeholders;
 use raftsman_metadata::StaticSettings;
-use raftsman_server::config::resolve_placeholders;
 use raftsman_settings::node;
-use raftsman_tiering::BucketError;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::{ConnectionArguments, block_on, key_value, parse_datetime, read_values};
+use raftsman_tools::output::{complain, count, say};
 use raftsman_types::is_internal_topic;
 
-use crate::failure::Failure;
-use crate::kafka::{ConnectionArguments, block_on, key_value, parse_datetime, read_values};
-use crate::output::{complain, count, say};
 use backup::Backup;
 
 /// `raftsman restore`.
@@ -80,16 +79,8 @@ fn time(text: &str) -> Result<i64, &'static str> {
     parse_datetime(text).ok_or("expected a time like 2026-05-17T08:30:00")
 }
 
-impl From<BucketError> for Failure {
-    fn from(error: BucketError) -> Failure {
-        Failure::Said(error.to_string())
-    }
-}
-
-impl From<InvalidBucket> for Failure {
-    fn from(error: InvalidBucket) -> Failure {
-        Failure::Usage(format!("{error} (the bucket's settings come from --bucket-config FILE)"))
-    }
+fn invalid_bucket(error: InvalidBucket) -> Failure {
+    Failure::Usage(format!("{error} (the bucket's settings come from --bucket-config FILE)"))
 }
 
 /// A restore under way.
@@ -198,8 +189,8 @@ fn bucket_settings(file: Option<&Path>) -> Result<BTreeMap<String, String>, Fail
 }
 
 fn open(settings: &BTreeMap<String, String>, url: &str) -> Result<ObjectBucket, Failure> {
-    let config = BucketConfig::read(&|name| settings.get(name).cloned(), Some(url))?;
-    Ok(ObjectBucket::open(&config, &|name| std::env::var(name).ok())?)
+    let config = BucketConfig::read(&|name| settings.get(name).cloned(), Some(url)).map_err(invalid_bucket)?;
+    ObjectBucket::open(&config, &|name| std::env::var(name).ok()).map_err(invalid_bucket)
 }
 
 async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target, Failure> {
@@ -211,7 +202,7 @@ async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target,
         client.describe_configs(&ConfigResource { kind: ResourceKind::Broker, name: broker.to_string() }).await?;
     let settings: StaticSettings = entries.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
     let enable = node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
-    let of_cluster = BucketConfig::url_in(&|name| settings.get(name).cloned())?;
+    let of_cluster = BucketConfig::url_in(&|name| settings.get(name).cloned()).map_err(invalid_bucket)?;
     let Some(of_cluster) = of_cluster.filter(|_| enable.set_in(&settings) == Some(true)) else {
         let url = node::REMOTE_STORAGE_URL;
         return Err(Failure::Said(format!(
@@ -222,7 +213,7 @@ async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target,
     // A shared folder may be mounted at another path here.
     let is_folder = |url: &String| url.starts_with("file://");
     let is_here = |url: &String| url.strip_prefix("file://").is_some_and(|path| Path::new(path).is_dir());
-    let url = match BucketConfig::url_in(&|name| own.get(name).cloned())? {
+    let url = match BucketConfig::url_in(&|name| own.get(name).cloned()).map_err(invalid_bucket)? {
         // This is the old cluster's file.
         Some(url) if is_folder(&url) && url == arguments.from.trim_end_matches('/') && is_here(&of_cluster) => {
             of_cluster

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use raftsman_client::{OffsetAt, ReadRequest};
 use raftsman_schemas::registry::{Registry, Subject, TOPIC, Version};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::{count, say};
 use raftsman_types::TopicPartition;
 
 use super::Restore;
 use super::plan::Plan;
-use crate::failure::Failure;
-use crate::output::{count, say};
 
 async fn registry_of_backup(restore: &Restore<'_>) -> Result<Registry, Failure> {
     let mut registry = Registry::default();

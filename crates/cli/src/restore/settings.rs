@@ -7,9 +7,9 @@ use raftsman_client::{
 };
 use raftsman_metadata::{ConfigResourceType, Settings};
 use raftsman_protocol::Str;
+use raftsman_tools::output::{count, say};
 
 use super::Restore;
-use crate::output::{count, say};
 
 /// The dynamic settings of all brokers, of groups, and of subscriptions to clients' metrics.
 pub(super) async fn restore_settings(restore: &Restore<'_>) {

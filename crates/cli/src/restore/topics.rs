@@ -9,14 +9,14 @@ use raftsman_client::{Metadata, ReadRequest};
 use raftsman_metadata::RemoteLog;
 use raftsman_schemas::registry::TOPIC as SCHEMAS;
 use raftsman_tiering::{Bucket, BucketError, Destination, Folder, Piece};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::describe_unserved;
+use raftsman_tools::output::{count, say};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, TopicPartition, is_internal_topic};
 use tokio::sync::Semaphore;
 
 use super::plan::Plan;
 use super::{Restore, schemas};
-use crate::failure::Failure;
-use crate::kafka::describe_unserved;
-use crate::output::{count, say};
 
 /// Objects that are copied at a time. Each takes up to 32 MiB of memory.
 pub(super) const TRANSFERS: usize = 8;

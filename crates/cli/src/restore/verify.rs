@@ -5,14 +5,14 @@ use raftsman_bucket::ObjectBucket;
 use raftsman_metadata::RemoteLog;
 use raftsman_schemas::registry::TOPIC as SCHEMAS;
 use raftsman_tiering::BucketError;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::{complain, count, say};
 use raftsman_types::{TopicIdPartition, is_internal_topic};
 use tokio::sync::Semaphore;
 
 use super::RestoreArguments;
 use super::backup::Backup;
 use super::topics::TRANSFERS;
-use crate::failure::Failure;
-use crate::output::{complain, count, say};
 
 pub(super) async fn verify(bucket: &ObjectBucket, arguments: &RestoreArguments) -> Result<(), Failure> {
     let backup = Backup::choose(bucket, arguments, None).await?;

@@ -9,11 +9,11 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use raftsman_schemas::registry::{Level, Reference, Subject};
 use raftsman_schemas::{Format, Import, Incompatibility, InvalidSchema, Schema};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::block_on;
+use raftsman_tools::output::{complain, say};
+use raftsman_tools::schema_registry::{LATEST, read_schema_file};
 
-use crate::failure::Failure;
-use crate::kafka::block_on;
-use crate::output::{complain, say};
-use crate::schema_registry::{LATEST, read_schema_file};
 use remote::{Destination, RegistryArguments};
 
 /// The exit code if there is no answer. It is also clap's, for wrong arguments.

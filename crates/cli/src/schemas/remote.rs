@@ -6,13 +6,13 @@ use clap::Args;
 use raftsman_schemas::Format;
 use raftsman_schemas::registry::wire::SchemaId;
 use raftsman_schemas::registry::{Reference, Subject};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::{Properties, key_value, read_values};
+use raftsman_tools::output::{complain, say};
+use raftsman_tools::schema_registry::{Definition, LATEST, RegistryClient, RegistryError, URL, read_schema_file};
 use serde_json::Value;
 
 use super::Parser;
-use crate::failure::Failure;
-use crate::kafka::{Properties, key_value, read_values};
-use crate::output::{complain, say};
-use crate::schema_registry::{Definition, LATEST, RegistryClient, RegistryError, URL, read_schema_file};
 
 /// The codes with which a registry refuses a schema as incompatible or invalid.
 const REFUSED_SCHEMA: [u64; 3] = [409, 40901, 42201];

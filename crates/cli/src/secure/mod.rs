@@ -14,9 +14,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Args;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::{program, say};
 
-use crate::failure::Failure;
-use crate::output::{program, say};
 use folder::{AUTHORITY_DAYS, Folder, SERVER_PROPERTIES};
 pub use folder::{JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
 use plan::{Hosts, LAST_PORT, Plan};

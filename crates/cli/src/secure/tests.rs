@@ -3,11 +3,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::time::SystemTime;
 
 use clap::Parser;
-use raftsman_server::ServerConfig;
+use raftsman_config::ServerConfig;
 use raftsman_tls::{ServerTls, TlsSettings};
+use raftsman_tools::kafka::ClientProperties;
 
 use super::*;
-use crate::kafka::ClientProperties;
 
 #[derive(Parser)]
 struct Words {

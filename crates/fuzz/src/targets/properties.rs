@@ -1,6 +1,6 @@
 //! A node's configuration: `server.properties`, environment variables, and overrides.
 
-use raftsman_server::ServerConfig;
+use raftsman_config::ServerConfig;
 use raftsman_settings::syntax::properties::{parse, properties};
 
 use crate::input::{Input, piece};

@@ -15,7 +15,6 @@ mod quotas;
 mod registry;
 mod remote;
 mod table;
-pub(crate) mod token;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;

@@ -27,20 +27,13 @@ use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::{MetadataCache, Standing};
 use raftsman_broker::config::BrokerConfig;
 use raftsman_broker::schemas::SchemaService;
+use raftsman_config::ProxyOptions;
 
 use self::consume::Instances;
 pub use self::metrics::ProxyMetrics;
 use self::users::Users;
 pub(crate) use self::users::charged_bytes;
 use crate::passwords::BasicLogins;
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ProxyOptions {
-    /// Without a slash at its end.
-    pub advertised_url: Option<String>,
-    pub consumers_max: usize,
-    pub consumer_idle: Duration,
-}
 
 /// The state of all handlers.
 pub(crate) struct Proxy {

@@ -6,6 +6,7 @@ use std::time::SystemTime;
 
 use axum::body::{Body, to_bytes};
 use axum::http::header::{AUTHORIZATION, COOKIE, HeaderName, ORIGIN, RETRY_AFTER, SET_COOKIE};
+use raftsman_config::BearerToken;
 use raftsman_metadata::{Acl, Authorizer, AuthorizerSettings, MetadataImage};
 use raftsman_net::listener::IsEncrypted;
 use raftsman_types::{ScramCredential, ScramMechanism};
@@ -18,7 +19,6 @@ use super::*;
 use crate::console::sample;
 use crate::health::Status;
 use crate::metrics::Measured;
-use crate::metrics::token::BearerToken;
 
 const ANONYMOUS: &str = "ANONYMOUS";
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use raftsman_config::ServerConfig;
 use raftsman_controller::{Controller, QuorumNode, StoppedController};
 use raftsman_log::dir::Handover;
 use raftsman_metadata::{ConfigResource, KafkaOrigin, MetadataImage, MetadataRecord};
@@ -18,7 +19,6 @@ use super::attendance::{Attendance, Instruction};
 use super::chair::Chair;
 use super::directories::{NodeDirectories, Owner};
 use super::{TakeoverError, kafka_log, node};
-use crate::config::ServerConfig;
 use crate::node_security::NodeSecurity;
 
 /// How long a node that cannot take part looks for a cluster that has formed without it.

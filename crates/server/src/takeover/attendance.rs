@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_config::ServerConfig;
 use raftsman_controller::KafkaClients;
 use raftsman_net::listener::ListeningSocket;
 use raftsman_net::{Security, connector, endpoint, join_host_port, root_cause};
@@ -19,7 +20,6 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use super::chair::Chair;
 use super::wait_log::{Delay, WaitLog};
 use super::{TakeoverError, wire};
-use crate::config::ServerConfig;
 use crate::node_security::NodeSecurity;
 
 const INTERVAL: Duration = Duration::from_millis(100);

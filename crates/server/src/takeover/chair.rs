@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use parking_lot::{Mutex, MutexGuard};
+use raftsman_config::ServerConfig;
 use raftsman_controller::KafkaClients;
 use raftsman_metadata::MetadataImage;
 use raftsman_net::ControllerLimiter;
@@ -18,7 +19,6 @@ use raftsman_types::MonotonicTime;
 use tonic::{Request, Response, Status};
 
 use super::{TakeoverError, wire};
-use crate::config::ServerConfig;
 use crate::kafka_clients;
 use crate::network::{Machine, controller_listener};
 use crate::node_security::NodeSecurity;

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use raftsman_broker::coordinator::is_readable;
+use raftsman_config::{ServerConfig, Warning};
 use raftsman_log::dir::{ConversionForecast, SurveyedReplica, is_in_use, visit_records};
 use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_metadata::{MetadataImage, features};
@@ -17,7 +18,6 @@ use rustix::fs::{Access, access};
 
 use super::directories::{NodeDirectories, Owner};
 use super::{TakeoverError, kafka_log, node};
-use crate::config::{ServerConfig, Warning};
 
 const COORDINATORS_TOPICS: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
 /// A running Kafka appends, and deletes old files, while they are read.

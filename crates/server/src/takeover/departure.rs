@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use raftsman_config::ServerConfig;
 use raftsman_controller::{Controller, LastState};
 use raftsman_log::dir::Handover;
 use raftsman_rpc::takeover::KafkaSnapshot;
@@ -17,7 +18,6 @@ use super::chair::Chair;
 use super::directories::{NodeDirectories, Owner};
 use super::{TakeoverError, kafka_log, node};
 use crate::bind::bind;
-use crate::config::ServerConfig;
 use crate::node_security::NodeSecurity;
 
 /// How long a node that is Kafka's again goes on telling the controllers so, if none confirms it.

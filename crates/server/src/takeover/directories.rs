@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
+use raftsman_config::ServerConfig;
 use raftsman_controller::METADATA_FOLDERS;
 use raftsman_log::dir::{CleanShutdown, DirectoryError, Handover, LogDirectory, MetaProperties};
 use raftsman_log::fs::RealFs;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
 
 use super::{TakeoverError, kafka_log};
-use crate::config::ServerConfig;
 use crate::links;
 use crate::wiring::METADATA_DIRECTORY;
 

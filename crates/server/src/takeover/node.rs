@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use raftsman_config::{Endpoint, ServerConfig};
 use raftsman_controller::ControllerConfig;
 use raftsman_log::dir::{SurveyedReplica, survey};
 use raftsman_metadata::MetadataImage;
@@ -13,7 +14,6 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 
 use super::TakeoverError;
 use super::directories::NodeDirectories;
-use crate::config::{Endpoint, ServerConfig};
 use crate::directories::Directories;
 use crate::node_security::NodeSecurity;
 use crate::users::token_key;

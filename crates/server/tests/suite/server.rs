@@ -58,7 +58,7 @@ fn a_node_forms_a_cluster_in_an_empty_directory_and_keeps_it_after_a_restart() {
 fn stock_files_start_a_node() {
     for name in ["stock-3.9-kraft.properties", "stock-4.x.properties"] {
         let root = tempfile::tempdir().unwrap();
-        let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(name);
+        let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../config/tests/fixtures").join(name);
         // Other processes may use the ports and the directory of the file, so these are changed.
         let config = load(
             Some(&file),

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use raftsman_metadata::{Authorizer, AuthorizerSettings, DelegationToken, MetadataRecord};
+use raftsman_net::SecurityProtocol;
 use raftsman_net::{Close, ConnectionDispatcher, Dispatched, ListenerSecurity};
 use raftsman_protocol::messages::describe_delegation_token::DescribeDelegationTokenRequest;
 use raftsman_sasl::{Credentials, TokenKey, token_digest, token_password};
@@ -10,7 +11,7 @@ use raftsman_types::{Caller, DirectoryId, Principal, Uuid};
 use super::*;
 use crate::api::tests::client;
 use crate::cluster::MetadataCredentials;
-use crate::config::{BrokerConfig, ListenerConfig, SecurityProtocol};
+use crate::config::{BrokerConfig, ListenerConfig};
 
 struct LoggedIn(Box<dyn ConnectionDispatcher>, Caller);
 

@@ -1,0 +1,80 @@
+//! The command line of `raftsman`, with Raftsman's own commands and those of Kafka that run or format a node.
+//! Kafka's other tools are in `raftsman-tools`.
+//!
+//! Reading order: `arguments` (the grammar), `invocation` (the program's other names), then one module per command.
+
+mod arguments;
+mod balance;
+mod cluster;
+mod deleted_topics;
+mod demo;
+mod health;
+mod invocation;
+mod kubernetes;
+mod manual;
+mod restore;
+mod schemas;
+mod secure;
+mod server;
+mod server_process;
+mod storage;
+mod takeover;
+
+use std::ffi::OsString;
+use std::process::ExitCode;
+
+use clap::{CommandFactory, Parser};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::complain;
+
+use crate::arguments::{Arguments, Command};
+
+/// Runs the command in the arguments of this process.
+pub fn main() -> ExitCode {
+    raftsman_server::end_process_at_panics();
+    start(&invocation::words(std::env::args_os()))
+}
+
+fn start(words: &[OsString]) -> ExitCode {
+    let arguments = match Arguments::try_parse_from(words) {
+        Ok(arguments) => arguments,
+        Err(error) => return invocation::refuse(&error, words),
+    };
+    match run(arguments) {
+        Ok(code) => code,
+        Err(Failure::OutputClosed) => ExitCode::SUCCESS,
+        Err(failure) => {
+            complain!("{failure}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure> {
+    let log_level = log_level.as_deref();
+    if !command.starts_logging() {
+        raftsman_server::logging::start(log_level, "error");
+    }
+    match command {
+        Command::Server(command) => Ok(server::run(&command, log_level)),
+        Command::Cluster(command) => Ok(cluster::run(command)),
+        Command::Demo(command) => Ok(demo::run(command)),
+        Command::Secure(command) => secure::run(&command),
+        Command::Takeover(command) => takeover::run(&command, log_level),
+        Command::Health(command) => health::run(&command),
+        Command::Balance(command) => balance::run(&command),
+        Command::Topics(command) => deleted_topics::run(&command),
+        Command::Restore(command) => restore::run(&command),
+        Command::Schemas(command) => Ok(schemas::run(&command)),
+        Command::Kubernetes(command) => kubernetes::run(&command, log_level),
+        Command::Tool(tool) => tool.run(),
+        Command::KafkaStorage(command) => storage::run(&command),
+        Command::KafkaServerStart(command) => server_process::start(command, log_level),
+        Command::KafkaServerStop(command) => server_process::stop(&command),
+        Command::Completion(command) => manual::completion(&command, Arguments::command()),
+        Command::Manual => manual::manual(&Arguments::command()),
+        Command::KafkaRunClass(command) => {
+            Ok(start(&invocation::words(invocation::of_class(&command.words)?.into_iter())))
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! The node's authorizer, from Kafka's settings.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use raftsman_metadata::AuthorizerSettings;
+use raftsman_settings::node;
+use raftsman_types::Principal;
+
+use super::input::{ConfigError, Settings, Warning};
+
+const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+/// The class of Kafka with ZooKeeper, which judges in the same way.
+const OLDER: &str = "kafka.security.authorizer.AclAuthorizer";
+
+/// `None` if the node has no authorizer.
+pub(super) fn derive(
+    settings: &Settings,
+    warnings: &mut Vec<Warning>,
+) -> Result<Option<AuthorizerSettings>, ConfigError> {
+    refuse_per_listener(settings)?;
+    let Some(class) = settings.text(node::AUTHORIZER_CLASS_NAME).filter(|class| !class.is_empty()) else {
+        return refuse_without_class(settings).map(|()| None);
+    };
+    if ![STANDARD, OLDER].contains(&class) {
+        return Err(settings.refuse(node::AUTHORIZER_CLASS_NAME, format!("{STANDARD}; other Java classes are not run")));
+    }
+    let authorizer = AuthorizerSettings {
+        super_users: super_users(settings, warnings)?,
+        own_users: BTreeSet::new(),
+        has_anonymous_nodes: false,
+        allows_if_no_acl: settings.flag(node::ALLOW_EVERYONE_IF_NO_ACL_FOUND),
+        only_logs: settings.flag(node::AUTHORIZER_LOG_ONLY),
+    };
+    if authorizer.only_logs {
+        let key = node::AUTHORIZER_LOG_ONLY;
+        warnings.push(Warning::Assumed(format!("{key}=true: nothing is refused, and everybody may do everything")));
+    }
+    Ok(Some(authorizer))
+}
+
+/// Gives nodes the rights that they need of each other. `own` are the listeners on which this node
+/// serves other nodes, each with the principal that it sees when this node connects to it.
+///
+/// # Errors
+/// The authorizer would lock the nodes out.
+pub fn with_own_users(
+    mut authorizer: AuthorizerSettings,
+    own: Vec<(String, Principal)>,
+) -> Result<AuthorizerSettings, ConfigError> {
+    for (listener, principal) in own {
+        let Principal::User(user) = &principal else { continue };
+        if principal != Principal::anonymous() {
+            authorizer.own_users.insert(user.clone());
+        } else if authorizer.super_users.contains(user) {
+            tracing::warn!(
+                "{principal} is in super.users, so everybody who reaches listener {listener}, or another one without \
+                 a login, may do everything"
+            );
+        } else if authorizer.allows_if_no_acl {
+            authorizer.has_anonymous_nodes = true;
+            tracing::warn!(
+                "nodes do not log in on listener {listener}, so everybody who reaches it may act as a node, and so get \
+                 past all ACLs: give it SASL or client certificates (docs/security.md)"
+            );
+        } else if !authorizer.only_logs {
+            return Err(ConfigError::Contradiction(format!(
+                "nodes do not log in on listener {listener}, so the authorizer would refuse them as {principal}: give \
+                 it SASL or client certificates in listener.security.protocol.map (docs/security.md), or, if only \
+                 nodes can reach the listeners without a login, add {principal} to super.users"
+            )));
+        }
+    }
+    Ok(authorizer)
+}
+
+/// Semicolons separate the principals, because the subjects of certificates have commas.
+fn super_users(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<BTreeSet<Arc<str>>, ConfigError> {
+    let key = node::SUPER_USERS;
+    let mut users = BTreeSet::new();
+    let principals = settings.text(key).unwrap_or_default().split(';').map(str::trim);
+    for principal in principals.filter(|principal| !principal.is_empty()) {
+        let is_list = principal.split(',').skip(1).any(|part| part.trim_start().starts_with("User:"));
+        match principal.split_once(':') {
+            Some(("User", name)) if !is_list => users.extend([Arc::from(name)]),
+            Some(_) => warnings.push(Warning::Assumed(format!(
+                "{key}: no client has the principal {principal}; write User:NAME, with ; between principals"
+            ))),
+            None => return Err(settings.refuse(key, "principals with ; between them, as in User:admin;User:CN=node")),
+        }
+    }
+    Ok(users)
+}
+
+/// Without an authorizer these settings would be ignored, and the cluster would be open unnoticed.
+fn refuse_without_class(settings: &Settings) -> Result<(), ConfigError> {
+    let if_no_acl = node::ALLOW_EVERYONE_IF_NO_ACL_FOUND;
+    let promises = [
+        (node::SUPER_USERS.name(), settings.is_given(node::SUPER_USERS)),
+        (if_no_acl.name(), settings.is_given(if_no_acl) && !settings.flag(if_no_acl)),
+        (node::AUTHORIZER_LOG_ONLY.name(), settings.flag(node::AUTHORIZER_LOG_ONLY)),
+    ];
+    let Some((key, _)) = promises.iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
+    let why = format!(
+        "{key} has no effect without it, and everybody could do everything; set it to {STANDARD}, or remove {key}"
+    );
+    Err(ConfigError::Missing { key: node::AUTHORIZER_CLASS_NAME.name(), why })
+}
+
+fn refuse_per_listener(settings: &Settings) -> Result<(), ConfigError> {
+    let keys =
+        [node::AUTHORIZER_CLASS_NAME.name(), node::SUPER_USERS.name(), node::ALLOW_EVERYONE_IF_NO_ACL_FOUND.name()];
+    let given = settings.given();
+    let found = given.keys().find_map(|key| Some((key, keys.iter().find(|it| key.ends_with(&format!(".{it}")))?)));
+    found.map_or(Ok(()), |(key, general)| {
+        Err(ConfigError::Contradiction(format!("{key}: all listeners have the same authorizer; set {general} instead")))
+    })
+}

@@ -1,0 +1,27 @@
+//! A node's configuration: the keys of `server.properties`, overridden by environment variables,
+//! and both overridden by `--override`.
+//!
+//! Reading order: `input` (each value by itself), then `server_config` (the values together).
+
+mod authorizer;
+mod bearer_token;
+mod console;
+mod http_listener;
+mod input;
+mod listeners;
+mod own_cluster;
+mod quorum;
+mod rest;
+mod server_config;
+#[cfg(test)]
+mod tests;
+
+pub use authorizer::with_own_users;
+pub use bearer_token::BearerToken;
+pub use console::ConsoleConfig;
+pub use input::{ConfigError, Settings, Source, Warning, process_environment, read_text, resolve_placeholders};
+pub use listeners::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
+pub use listeners::{Endpoint, ListenerMap, VoterAddress, client_login, join_host_port, parse_host_port};
+pub use listeners::{NodeTraffic, login, sasl_server};
+pub use rest::{ProxyOptions, RestListener};
+pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig};

@@ -1,0 +1,312 @@
+//! Derives a node's listeners from `listeners`, `advertised.listeners` and the settings around
+//! them: which sockets to open, which are for clients, brokers and controllers, and which addresses
+//! to advertise.
+
+use raftsman_settings::{List, Setting, node};
+
+use super::defaults;
+use super::endpoint::{Endpoint, parse_host_port};
+use super::protocols::Protocols;
+use crate::input::{ConfigError, Settings, Warning};
+
+/// A node's listeners: those for clients and brokers, and the one for controllers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListenerMap {
+    /// Listeners for clients and other brokers, in the order of `listeners`. Empty without the
+    /// broker role.
+    pub broker: Vec<Endpoint>,
+    /// The advertised address of each listener in `broker`, in the same order.
+    pub advertised: Vec<Endpoint>,
+    /// Has a valid entry for each listener in [`ListenerMap::used`].
+    pub protocols: Protocols,
+    /// The name of the listener that other brokers connect to.
+    pub inter_broker: String,
+    /// The name of the listener at which this node reaches controllers.
+    pub of_controllers: String,
+    /// The first listener in `listeners` that is one of `controller.listener.names`. `None` without
+    /// the controller role.
+    pub controller: Option<Endpoint>,
+    /// The advertised address of `controller`.
+    pub controller_advertised: Option<Endpoint>,
+}
+
+/// The roles of the node whose listeners are derived.
+pub(crate) struct RolesWanted {
+    pub broker: bool,
+    pub controller: bool,
+}
+
+impl ListenerMap {
+    /// Derives the listeners. `own_host` returns this machine's name, which is advertised for
+    /// listeners with an empty host.
+    pub(crate) fn derive(
+        settings: &Settings,
+        roles: RolesWanted,
+        own_host: impl FnOnce() -> String,
+        warnings: &mut Vec<Warning>,
+    ) -> Result<ListenerMap, ConfigError> {
+        let configured = match settings.is_given(node::ADVERTISED_LISTENERS) {
+            true => parse_list(settings, node::ADVERTISED_LISTENERS)?,
+            false => Vec::new(),
+        };
+        let listeners = defaults::complete(settings, parse_endpoints(settings, node::LISTENERS, &roles)?, &configured);
+        refuse_repeats(settings, &listeners)?;
+        let controller_names: Vec<String> =
+            settings.list(node::CONTROLLER_LISTENER_NAMES).iter().map(|name| name.to_ascii_uppercase()).collect();
+        let mut protocols = Protocols::derive(settings, &controller_names)?;
+        for listener in &listeners {
+            protocols.require(settings, &listener.name)?;
+        }
+        let (controllers, brokers): (Vec<_>, Vec<_>) =
+            listeners.into_iter().partition(|listener| controller_names.contains(&listener.name));
+        check_roles(settings, &roles, &controllers, &brokers, &controller_names)?;
+        let inter_broker = inter_broker_listener(settings, &brokers, roles.broker)?;
+        let mut own_host = OwnHost::new(own_host);
+        let advertised = brokers
+            .iter()
+            .map(|l| advertised_endpoint(l, &configured, &mut own_host))
+            .collect::<Result<Vec<_>, _>>()?;
+        check_advertised(settings, &advertised, &configured, &controller_names, &brokers)?;
+        let controller = controllers.into_iter().next();
+        let of_controllers = controller.as_ref().map_or(&controller_names[0], |listener| &listener.name).clone();
+        protocols.require_or_assume(settings, &of_controllers)?;
+        warnings.extend(protocols.warning().map(Warning::Assumed));
+        warnings.extend(own_host.warning(&configured));
+        let controller_advertised = controller.as_ref().map(|l| controller_endpoint(l, &configured, &mut own_host));
+        Ok(ListenerMap {
+            broker: brokers,
+            advertised,
+            protocols,
+            inter_broker,
+            of_controllers,
+            controller,
+            controller_advertised,
+        })
+    }
+
+    /// The names of this node's listeners, and of the one at which it reaches controllers.
+    pub fn used(&self) -> impl Iterator<Item = &str> {
+        self.broker.iter().map(|listener| listener.name.as_str()).chain([self.of_controllers.as_str()])
+    }
+}
+
+/// This machine's name, looked up when it is first needed and then remembered.
+struct OwnHost<F> {
+    look_up: Option<F>,
+    name: String,
+    /// The listeners that advertise this name, because nothing else is configured.
+    advertised_for: Vec<String>,
+}
+
+impl<F: FnOnce() -> String> OwnHost<F> {
+    fn new(look_up: F) -> OwnHost<F> {
+        OwnHost { look_up: Some(look_up), name: String::new(), advertised_for: Vec::new() }
+    }
+
+    fn get(&mut self) -> String {
+        if let Some(look_up) = self.look_up.take() {
+            self.name = look_up();
+        }
+        self.name.clone()
+    }
+
+    fn warning(&self, configured: &[Endpoint]) -> Option<Warning> {
+        let lacking = match (self.advertised_for.as_slice(), configured) {
+            ([], _) => return None,
+            (_, []) => "advertised.listeners is not set".to_owned(),
+            (names, _) => format!("advertised.listeners has no entry for {}", names.join(", ")),
+        };
+        let host = &self.name;
+        Some(Warning::Assumed(format!(
+            "{lacking}: clients will be told to connect to {host}; set it if they cannot reach that"
+        )))
+    }
+}
+
+fn parse_endpoints(settings: &Settings, key: Setting<List>, roles: &RolesWanted) -> Result<Vec<Endpoint>, ConfigError> {
+    let listeners = parse_list(settings, key)?;
+    if settings.is_given(key) {
+        return Ok(listeners);
+    }
+    // The default has a listener for each role. Keep only those that this node's roles need.
+    let names = settings.list(node::CONTROLLER_LISTENER_NAMES);
+    let is_controller = |listener: &Endpoint| names.iter().any(|name| name.eq_ignore_ascii_case(&listener.name));
+    Ok(listeners.into_iter().filter(|l| if is_controller(l) { roles.controller } else { roles.broker }).collect())
+}
+
+fn parse_list(settings: &Settings, key: Setting<List>) -> Result<Vec<Endpoint>, ConfigError> {
+    let refuse = |text: &str| {
+        // Most often only the name is missing.
+        let example = match parse_host_port(text) {
+            Some(_) => format!("PLAINTEXT://{text}"),
+            None if key.name() == node::LISTENERS.name() => "PLAINTEXT://:9092,CONTROLLER://:9093".to_owned(),
+            None => "PLAINTEXT://localhost:9092".to_owned(),
+        };
+        settings.refuse(key, format!("a list of NAME://host:port, as in {example}"))
+    };
+    settings.list(key).into_iter().map(|text| Endpoint::parse(text).ok_or_else(|| refuse(text))).collect()
+}
+
+fn refuse_repeats(settings: &Settings, listeners: &[Endpoint]) -> Result<(), ConfigError> {
+    for (i, listener) in listeners.iter().enumerate() {
+        for earlier in &listeners[..i] {
+            if earlier.name == listener.name {
+                return Err(
+                    settings.refuse(node::LISTENERS, format!("each name once; {} is listed twice", listener.name))
+                );
+            }
+            if earlier.port == listener.port && listener.port != 0 && earlier.host == listener.host {
+                return Err(
+                    settings.refuse(node::LISTENERS, format!("each port once; {} is listed twice", listener.port))
+                );
+            }
+        }
+    }
+    Ok(())
+}
+
+fn check_roles(
+    settings: &Settings,
+    roles: &RolesWanted,
+    controllers: &[Endpoint],
+    brokers: &[Endpoint],
+    controller_names: &[String],
+) -> Result<(), ConfigError> {
+    let names = controller_names.join(",");
+    if controller_names.is_empty() {
+        return Err(ConfigError::Missing {
+            key: node::CONTROLLER_LISTENER_NAMES.name(),
+            why: "brokers and controllers communicate through it; set it to the name of a listener, as in CONTROLLER"
+                .to_owned(),
+        });
+    }
+    if roles.controller && controllers.is_empty() {
+        return Err(settings.refuse(
+            node::LISTENERS,
+            format!("a listener of controller.listener.names ({names}) too, because process.roles has controller"),
+        ));
+    }
+    if !roles.controller && !controllers.is_empty() {
+        return Err(settings.refuse(
+            node::LISTENERS,
+            format!("no listener of controller.listener.names ({names}), because process.roles has no controller"),
+        ));
+    }
+    if roles.broker && brokers.is_empty() {
+        return Err(settings.refuse(node::LISTENERS, "a listener for clients, as in PLAINTEXT://:9092".to_owned()));
+    }
+    if !roles.broker && !brokers.is_empty() {
+        return Err(settings.refuse(
+            node::LISTENERS,
+            format!("only listeners of controller.listener.names ({names}), because process.roles has no broker"),
+        ));
+    }
+    Ok(())
+}
+
+fn inter_broker_listener(settings: &Settings, brokers: &[Endpoint], is_broker: bool) -> Result<String, ConfigError> {
+    let by_name = settings.is_given(node::INTER_BROKER_LISTENER_NAME);
+    if by_name && settings.is_given(node::SECURITY_INTER_BROKER_PROTOCOL) {
+        return Err(ConfigError::Contradiction(
+            "inter.broker.listener.name and security.inter.broker.protocol are both set: keep one".to_owned(),
+        ));
+    }
+    let key = if by_name { node::INTER_BROKER_LISTENER_NAME } else { node::SECURITY_INTER_BROKER_PROTOCOL };
+    let name = settings.text(key).unwrap_or("PLAINTEXT").to_ascii_uppercase();
+    if !is_broker || brokers.iter().any(|listener| listener.name == name) {
+        return Ok(name);
+    }
+    match brokers {
+        // Kafka refuses to start here, but a single listener leaves no choice.
+        [only] if !settings.is_given(key) => Ok(only.name.clone()),
+        _ => {
+            let names: Vec<&str> = brokers.iter().map(|l| l.name.as_str()).collect();
+            Err(settings.refuse(
+                node::INTER_BROKER_LISTENER_NAME,
+                format!("one of this node's listeners: {}", names.join(", ")),
+            ))
+        }
+    }
+}
+
+/// The address that is advertised for a listener: its entry in `advertised.listeners`, else the
+/// host it is bound to, else this machine's name.
+fn advertised_endpoint(
+    listener: &Endpoint,
+    configured: &[Endpoint],
+    own_host: &mut OwnHost<impl FnOnce() -> String>,
+) -> Result<Endpoint, ConfigError> {
+    if let Some(entry) = configured.iter().find(|entry| entry.name == listener.name) {
+        return Ok(entry.clone());
+    }
+    let (name, port, host) = (&listener.name, listener.port, &listener.host);
+    match host.as_str() {
+        "" => {
+            own_host.advertised_for.push(name.clone());
+            Ok(Endpoint { host: own_host.get(), ..listener.clone() })
+        }
+        _ if !listener.is_wildcard() => Ok(listener.clone()),
+        _ => {
+            let why = format!("listener {listener} is on all addresses and clients cannot connect to {host}");
+            let entry = format!("{name}://<a name or address they can reach>:{port}");
+            Err(match configured {
+                [] => {
+                    let why = format!("{why}; set advertised.listeners={entry}");
+                    ConfigError::Missing { key: node::ADVERTISED_LISTENERS.name(), why }
+                }
+                _ => ConfigError::Contradiction(format!(
+                    "advertised.listeners has no entry for {name}: {why}; add {entry} to advertised.listeners"
+                )),
+            })
+        }
+    }
+}
+
+/// The advertised address of the controller listener. Other nodes usually know it from
+/// `controller.quorum.voters`, so it need not be configured.
+fn controller_endpoint(
+    listener: &Endpoint,
+    configured: &[Endpoint],
+    own_host: &mut OwnHost<impl FnOnce() -> String>,
+) -> Endpoint {
+    match configured.iter().find(|entry| entry.name == listener.name) {
+        Some(entry) => entry.clone(),
+        None if listener.is_wildcard() => Endpoint { host: own_host.get(), ..listener.clone() },
+        None => listener.clone(),
+    }
+}
+
+fn check_advertised(
+    settings: &Settings,
+    advertised: &[Endpoint],
+    configured: &[Endpoint],
+    controller_names: &[String],
+    brokers: &[Endpoint],
+) -> Result<(), ConfigError> {
+    let key = node::ADVERTISED_LISTENERS;
+    for entry in configured {
+        if entry.is_wildcard() {
+            let shown = if entry.host.is_empty() { "an empty host" } else { entry.host.as_str() };
+            return Err(settings.refuse(
+                key,
+                format!(
+                    "a name or address clients can connect to for {}; {shown} stands for all addresses",
+                    entry.name
+                ),
+            ));
+        }
+        let known = brokers.iter().any(|l| l.name == entry.name) || controller_names.contains(&entry.name);
+        if !known {
+            return Err(settings.refuse(key, format!("only names of listeners; {} does not occur there", entry.name)));
+        }
+    }
+    for (i, entry) in advertised.iter().enumerate() {
+        let same = |earlier: &&Endpoint| entry.port != 0 && (&earlier.host, earlier.port) == (&entry.host, entry.port);
+        if let Some(earlier) = advertised[..i].iter().find(same) {
+            let what =
+                format!("an address of its own for each listener; {} and {} share one", earlier.name, entry.name);
+            return Err(settings.refuse(key, what));
+        }
+    }
+    Ok(())
+}

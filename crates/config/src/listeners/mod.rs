@@ -1,0 +1,20 @@
+//! A node's listeners: their addresses, their roles, their TLS and their logins.
+
+mod defaults;
+mod endpoint;
+mod map;
+mod protocols;
+mod sasl;
+mod tls;
+mod warnings;
+
+pub use endpoint::{Endpoint, VoterAddress, join_host_port, parse_host_port};
+pub use map::ListenerMap;
+pub(super) use map::RolesWanted;
+pub use sasl::client_login;
+#[cfg(test)]
+pub(super) use sasl::sasl_settings;
+pub use sasl::{NodeTraffic, login, sasl_server};
+pub(super) use tls::check_effect;
+pub use tls::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
+pub(super) use warnings::warnings;

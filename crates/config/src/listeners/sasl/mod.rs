@@ -1,0 +1,166 @@
+//! The logins of a listener: those that it accepts, and this node's own at other nodes. The tools
+//! read their logins by the same rules.
+
+mod client;
+mod modules;
+mod oauth;
+#[cfg(test)]
+mod tests;
+mod values;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raftsman_net::{Login, SaslServer, SaslSettings};
+use raftsman_sasl::Mechanism;
+use raftsman_settings::node;
+
+pub use self::client::client_login;
+use self::modules::ModuleOptions;
+use self::values::OfListener;
+use crate::input::{ConfigError, Settings};
+
+/// The prefix of options that name a user and hold the password.
+const USER_PREFIX: &str = "user_";
+
+/// What a node connects to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NodeTraffic {
+    InterBroker,
+    Controller,
+}
+
+/// Checks the logins of a listener with SASL. `own` is this node's login at that listener, if it is
+/// one for nodes. Blocks while the keys of an OAuth provider are fetched.
+///
+/// # Errors
+/// The settings are incomplete, or those keys cannot be fetched.
+pub fn sasl_server(settings: &Settings, listener: &str, own: Option<&Login>) -> Result<SaslServer, ConfigError> {
+    SaslServer::start(sasl_settings(settings, listener, own)?).map_err(|why| {
+        ConfigError::Contradiction(format!(
+            "listener {listener} has no keys from {}: {why}",
+            node::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL
+        ))
+    })
+}
+
+pub(crate) fn sasl_settings(
+    settings: &Settings,
+    listener: &str,
+    own: Option<&Login>,
+) -> Result<SaslSettings, ConfigError> {
+    let of = |mechanism| OfListener { settings, listener, mechanism };
+    // What holds for the whole listener may have the prefix of PLAIN, too.
+    let whole = of(Mechanism::Plain);
+    let max_receive_bytes = settings.given_number(&whole.key(node::SASL_SERVER_MAX_RECEIVE_SIZE))?;
+    let failure_delay = settings.number(&whole.key(node::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS))?;
+    let mut sasl = SaslSettings {
+        mechanisms: Vec::new(),
+        users: BTreeMap::new(),
+        own: own.cloned(),
+        token_rules: None,
+        token_keys: None,
+        max_receive_bytes: max_receive_bytes.unwrap_or(SaslSettings::MAX_RECEIVE_BYTES),
+        failure_delay: Duration::from_millis(failure_delay),
+    };
+    let enabled = enabled_mechanisms(whole, own)?;
+    for &mechanism in &enabled {
+        // Earlier releases served only PLAIN, and started whatever stood beside it.
+        let is_required = mechanism == Mechanism::Plain
+            || !enabled.contains(&Mechanism::Plain)
+            || own.is_some_and(|own| own.mechanism() == mechanism);
+        match offer(&mut sasl, of(mechanism), is_required) {
+            Err(why) if !is_required => tracing::warn!("{mechanism} is not offered: {why}"),
+            offered => offered?,
+        }
+    }
+    Ok(sasl)
+}
+
+/// Adds a mechanism. After an error nothing is changed.
+fn offer(sasl: &mut SaslSettings, values: OfListener<'_>, is_required: bool) -> Result<(), ConfigError> {
+    let OfListener { settings, listener, mechanism } = values;
+    let module = ModuleOptions::of_listener(values)?;
+    let lifetime = Duration::from_millis(settings.number(&values.key(node::CONNECTIONS_MAX_REAUTH_MS))?);
+    match mechanism {
+        Mechanism::Plain => sasl.users = plain_users(listener, module)?,
+        Mechanism::Scram(_) => {}
+        Mechanism::OauthBearer => {
+            let checks = oauth::token_checks(&values, &module.options.unwrap_or_default(), is_required);
+            let (rules, keys) = checks.map_err(|why| of_listener(listener, &why))?;
+            if keys.is_none() {
+                tracing::warn!("listener {listener} takes unsecured OAuth tokens: everybody can log in as any user");
+            }
+            (sasl.token_rules, sasl.token_keys) = (Some(rules), keys);
+        }
+    }
+    sasl.mechanisms.push((mechanism, (!lifetime.is_zero()).then_some(lifetime)));
+    Ok(())
+}
+
+/// Mechanisms that are not served are left out, because Kafka's default is one of them.
+fn enabled_mechanisms(values: OfListener<'_>, own: Option<&Login>) -> Result<Vec<Mechanism>, ConfigError> {
+    let OfListener { settings, listener, .. } = values;
+    let key = values.key(node::SASL_ENABLED_MECHANISMS);
+    let (mut enabled, mut unserved) = (Vec::new(), Vec::new());
+    for name in settings.list(&key) {
+        match Mechanism::from_name(name) {
+            Some(mechanism) if enabled.contains(&mechanism) => {}
+            Some(mechanism) => enabled.push(mechanism),
+            None => unserved.push(client::not_served(name)),
+        }
+    }
+    if enabled.is_empty() {
+        let why = format!("{}: set {key} to one or more of {}", unserved.join(", "), client::served());
+        return Err(of_listener(listener, &why));
+    }
+    if let Some(own) = own.map(Login::mechanism).filter(|own| !enabled.contains(own)) {
+        return Err(of_listener(listener, &format!("nodes log in there with {own}, so add it to {key}")));
+    }
+    for why in unserved {
+        tracing::warn!("listener {listener}: {why}, although {key} has it");
+    }
+    Ok(enabled)
+}
+
+fn plain_users(listener: &str, module: ModuleOptions) -> Result<BTreeMap<String, String>, ConfigError> {
+    let place = module.place.clone();
+    let options =
+        module.require(Mechanism::Plain).map_err(|why| of_listener(listener, &format!("it needs users: {why}")))?;
+    let user = |(option, password): (String, String)| Some((option.strip_prefix(USER_PREFIX)?.to_owned(), password));
+    let users: BTreeMap<String, String> = options.into_iter().filter_map(user).collect();
+    if users.is_empty() {
+        return Err(ConfigError::Contradiction(format!(
+            "{place} has no users, so nobody could connect to listener {listener} with PLAIN: add \
+             user_NAME=\"PASSWORD\" for each"
+        )));
+    }
+    Ok(users)
+}
+
+/// How this node authenticates at the listener of that name on other nodes. Blocks while an OAuth
+/// token is fetched, so that the node's user name is known.
+///
+/// # Errors
+/// The settings are incomplete, or the provider gives no token.
+pub fn login(settings: &Settings, listener: &str, traffic: NodeTraffic) -> Result<Login, ConfigError> {
+    let key = match traffic {
+        NodeTraffic::InterBroker => node::SASL_MECHANISM_INTER_BROKER_PROTOCOL,
+        NodeTraffic::Controller => node::SASL_MECHANISM_CONTROLLER_PROTOCOL,
+    };
+    let name = settings.text(key).unwrap_or_default();
+    let allowed = || settings.refuse(key, format!("one of {}, because {}", client::served(), client::not_served(name)));
+    let values = OfListener { settings, listener, mechanism: Mechanism::from_name(name).ok_or_else(allowed)? };
+    let login = client::login(&values, values.mechanism, ModuleOptions::of_listener(values)?);
+    let prepared = login.and_then(|login| match login.prepare() {
+        Ok(()) => Ok(login),
+        Err(why) => Err(format!("no OAuth token from {why}")),
+    });
+    prepared.map_err(|why| {
+        ConfigError::Contradiction(format!("this node cannot log in at listener {listener} of others: {why}"))
+    })
+}
+
+fn of_listener(listener: &str, why: &str) -> ConfigError {
+    ConfigError::Contradiction(format!("listener {listener}: {why}"))
+}

@@ -1,0 +1,60 @@
+//! Looks up the `sasl.*` settings of a listener or of a client.
+
+use std::time::Duration;
+
+use raftsman_sasl::Mechanism;
+use raftsman_settings::listener::Prefixed;
+use raftsman_settings::{Setting, Value};
+
+use crate::input::Settings;
+
+pub(super) trait LoginValues {
+    /// The value that was set, else the default. It is never empty.
+    fn text<T>(&self, setting: Setting<T>) -> Option<String>;
+
+    fn get<T: Value>(&self, setting: Setting<T>) -> Result<Option<T>, String> {
+        let refused =
+            |text: &str| format!("{setting}={text} is not allowed: expected {}", setting.key().kind.allowed());
+        self.text(setting).map(|text| setting.parse(&text).ok_or_else(|| refused(&text))).transpose()
+    }
+
+    fn flag(&self, setting: Setting<bool>) -> Result<bool, String> {
+        Ok(self.get(setting)? == Some(true))
+    }
+
+    fn millis<T: Value + Into<i64>>(&self, setting: Setting<T>) -> Result<Option<Duration>, String> {
+        let millis = self.get(setting)?.map(|value| u64::try_from(value.into())).transpose();
+        Ok(millis.map_err(|_| format!("{setting} must not be negative"))?.map(Duration::from_millis))
+    }
+}
+
+/// A node's settings for one mechanism on one listener.
+#[derive(Clone, Copy)]
+pub(super) struct OfListener<'a> {
+    pub settings: &'a Settings,
+    pub listener: &'a str,
+    pub mechanism: Mechanism,
+}
+
+impl OfListener<'_> {
+    /// The name whose value is in force.
+    pub fn key<T>(&self, setting: Setting<T>) -> Prefixed<T> {
+        setting.of_login(self.listener, self.mechanism.name(), |key| self.settings.is_given(key))
+    }
+}
+
+impl LoginValues for OfListener<'_> {
+    fn text<T>(&self, setting: Setting<T>) -> Option<String> {
+        self.settings.raw(&self.key(setting)).filter(|text| !text.is_empty()).map(str::to_owned)
+    }
+}
+
+/// A client's properties, which have the names and defaults of a node's settings.
+pub(super) struct OfClient<'a>(pub &'a dyn Fn(&str) -> Option<String>);
+
+impl LoginValues for OfClient<'_> {
+    fn text<T>(&self, setting: Setting<T>) -> Option<String> {
+        let is_set = |text: &String| !text.is_empty();
+        self.0(setting.name()).filter(is_set).or_else(|| setting.key().default.map(str::to_owned).filter(is_set))
+    }
+}

@@ -1,0 +1,49 @@
+//! Warnings about settings that seem to protect a listener and do not.
+
+use raftsman_net::SecurityProtocol;
+use raftsman_net::TlsSettings;
+use raftsman_settings::{ConfigKey, listener, node};
+
+use super::map::ListenerMap;
+use super::tls::{OF_HTTP, has_tls};
+use crate::input::{JAAS, Settings, Warning};
+
+pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    for (key, from) in settings.keys().filter(|(key, _)| ConfigKey::is_of_listener(key)) {
+        let of_controller = listeners.controller.as_ref().and_then(|endpoint| listener::strip(key, &endpoint.name));
+        let is_of_tls = |name: &str| {
+            listener::strip(key, name).is_some_and(|rest| TlsSettings::KEYS.contains(&rest))
+                && has_tls(settings, listeners, name)
+        };
+        if of_controller == Some(node::MAX_CONNECTIONS.name())
+            || listeners.protocols.names().chain(OF_HTTP).any(is_of_tls)
+            || listener::strip(key, &listeners.of_controllers)
+                .is_some_and(|rest| listener::is_served(rest) && !listener::LIMITS.contains(&rest))
+            || listeners
+                .broker
+                .iter()
+                .any(|endpoint| listener::strip(key, &endpoint.name).is_some_and(listener::is_served))
+        {
+            continue;
+        }
+        let is_limit = listener::LIMITS.iter().any(|limit| key.ends_with(limit));
+        warnings.push(match is_limit && of_controller.is_none() {
+            true => Warning::Assumed(format!(
+                "{key} ({from}) is ignored, because this node has no such listener: write its name in lower case, and \
+                 in a variable each _ of it as __"
+            )),
+            false => Warning::NoEffect { key: key.to_owned(), from: from.clone() },
+        });
+    }
+    let has_users = settings.jaas_file().is_some() || settings.keys().any(|(key, _)| key.ends_with(JAAS));
+    let has_login = listeners.used().any(|name| listeners.protocols.of(name).is_some_and(SecurityProtocol::has_sasl));
+    if has_users && !has_login && !listeners.broker.is_empty() {
+        warnings.push(Warning::Assumed(
+            "there are JAAS settings, but no listener asks for a login: map one to SASL_SSL or SASL_PLAINTEXT \
+             in listener.security.protocol.map"
+                .to_owned(),
+        ));
+    }
+    warnings
+}

@@ -1,0 +1,270 @@
+use std::fs;
+use std::net::ToSocketAddrs;
+use std::path::{Path, PathBuf};
+
+use raftsman_metadata::AuthorizerSettings;
+use raftsman_settings::{Setting, node};
+
+use super::console::ConsoleConfig;
+use super::input::{ConfigError, Settings, Warning};
+use super::listeners::{self, Endpoint, ListenerMap, RolesWanted, VoterAddress, parse_host_port};
+use super::quorum::Quorum;
+use super::rest::RestListener;
+use super::{BearerToken, ProxyOptions};
+use super::{authorizer, own_cluster};
+
+/// The data directory of a node that is started without a file, relative to the working directory.
+pub const DEFAULT_DATA_DIRECTORY: &str = "raftsman-data/single";
+
+/// The value of `process.roles`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Roles {
+    pub broker: bool,
+    pub controller: bool,
+}
+
+/// A node's configuration. Each setting has been checked, by itself and together with the others.
+#[derive(Debug, Clone)]
+pub struct ServerConfig {
+    pub roles: Roles,
+    /// From `node.id`, or the older `broker.id`.
+    pub node_id: i32,
+    pub listeners: ListenerMap,
+    /// Without the node's own users, which are known once its keys are read.
+    pub authorizer: Option<AuthorizerSettings>,
+    /// From `controller.quorum.voters`. If the configuration names no other controller, this node
+    /// is the only voter.
+    pub voters: Vec<VoterAddress>,
+    /// From `controller.quorum.bootstrap.servers`.
+    pub bootstrap_servers: Vec<(String, u16)>,
+    /// From `log.dirs`, or the older `log.dir`.
+    pub log_dirs: Vec<PathBuf>,
+    /// From `metadata.log.dir`. If that is not set, the first of `log.dirs`.
+    pub metadata_log_dir: PathBuf,
+    /// Host and port of the HTTP health endpoint, from `health.listener`, which Kafka does not
+    /// have.
+    pub health_listener: Option<(String, u16)>,
+    pub metrics_token: Option<BearerToken>,
+    /// `None` if the node has no console.
+    pub console: Option<ConsoleConfig>,
+    /// `None` if the node serves no schema registry.
+    pub registry: Option<RestListener>,
+    /// `None` if the node serves no HTTP proxy.
+    pub proxy: Option<(RestListener, ProxyOptions)>,
+    /// 1 if `offsets.topic.replication.factor` is not set and this node is the only controller.
+    pub offsets_topic_replication_factor: i16,
+    /// 1 if `transaction.state.log.replication.factor` is not set and this node is the only
+    /// controller.
+    pub transactions_topic_replication_factor: i16,
+    /// At most the replication factor if `transaction.state.log.min.isr` is not set.
+    pub transactions_topic_min_insync_replicas: i32,
+    /// 0 if `group.initial.rebalance.delay.ms` is not set and this node is the only controller: a
+    /// first consumer should not wait for others that are unlikely to come.
+    pub group_initial_rebalance_delay_ms: u64,
+    /// All settings, including those that the other fields were read from.
+    pub settings: Settings,
+}
+
+impl ServerConfig {
+    /// Reads the file (if any), the environment and the overrides, each of which overrides the one
+    /// before, and checks the result.
+    ///
+    /// # Errors
+    /// The first mistake, in one line that names the key, its value and the allowed values.
+    pub fn load(
+        path: Option<&Path>,
+        overrides: &[(String, String)],
+        env: impl Iterator<Item = (String, String)>,
+    ) -> Result<(ServerConfig, Vec<Warning>), ConfigError> {
+        let (settings, mut warnings) = Settings::gather(path, overrides, env)?;
+        let config = ServerConfig::derive(settings, &mut warnings)?;
+        Ok((config, warnings))
+    }
+
+    fn derive(settings: Settings, warnings: &mut Vec<Warning>) -> Result<ServerConfig, ConfigError> {
+        let named = settings.list(node::PROCESS_ROLES);
+        let roles = Roles { broker: named.contains(&"broker"), controller: named.contains(&"controller") };
+        let node_id = node_id(&settings)?;
+        let wanted = RolesWanted { broker: roles.broker, controller: roles.controller };
+        let listeners = ListenerMap::derive(&settings, wanted, || own_host(settings.has_file()), warnings)?;
+        let authorizer = authorizer::derive(&settings, warnings)?;
+        let own = listeners.controller.as_ref().zip(listeners.controller_advertised.as_ref());
+        let quorum = Quorum::derive(&settings, node_id, roles.controller, own)?;
+        let log_dirs = log_dirs(&settings)?;
+        let metadata_log_dir = match settings.text(node::METADATA_LOG_DIR) {
+            Some(path) => local_path(&settings, node::METADATA_LOG_DIR, path)?,
+            None => log_dirs[0].clone(),
+        };
+        let alone = matches!(quorum.voters.as_slice(), [only] if only.node_id == node_id) && roles.controller;
+        let replication_factor =
+            |key: Setting<i16>| if alone && !settings.is_given(key) { Ok(1) } else { settings.number(key) };
+        let offsets_topic_replication_factor = replication_factor(node::OFFSETS_TOPIC_REPLICATION_FACTOR)?;
+        let transactions_topic_replication_factor = replication_factor(node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR)?;
+        let key = node::TRANSACTION_STATE_LOG_MIN_ISR;
+        let min_insync_replicas: i32 = settings.number(key)?;
+        let transactions_topic_min_insync_replicas = if settings.is_given(key) {
+            min_insync_replicas
+        } else {
+            min_insync_replicas.min(i32::from(transactions_topic_replication_factor))
+        };
+        let key = node::GROUP_INITIAL_REBALANCE_DELAY_MS;
+        let group_initial_rebalance_delay_ms =
+            if alone && !settings.is_given(key) { 0 } else { settings.number(key)? };
+        check_sessions(&settings)?;
+        warnings.extend(own_cluster::check(&settings, alone, &log_dirs)?);
+        listeners::check_effect(&settings, &listeners, warnings)?;
+        warnings.extend(listeners::warnings(&settings, &listeners));
+        let registry = RestListener::of_registry(&settings, &listeners, warnings)?;
+        let proxy = RestListener::of_proxy(&settings, &listeners, warnings)?;
+        let console = ConsoleConfig::derive(&settings, &listeners, authorizer.as_ref(), warnings)?;
+        Ok(ServerConfig {
+            roles,
+            node_id,
+            listeners,
+            authorizer,
+            voters: quorum.voters,
+            bootstrap_servers: quorum.bootstrap_servers,
+            log_dirs,
+            metadata_log_dir,
+            health_listener: health_listener(&settings)?,
+            metrics_token: metrics_token(&settings)?,
+            console,
+            registry,
+            proxy,
+            offsets_topic_replication_factor,
+            transactions_topic_replication_factor,
+            transactions_topic_min_insync_replicas,
+            group_initial_rebalance_delay_ms,
+            settings,
+        })
+    }
+
+    /// Host and port of the voters, or of the bootstrap servers if no voters are configured.
+    pub fn controller_endpoints(&self) -> Vec<(String, u16)> {
+        if self.voters.is_empty() {
+            return self.bootstrap_servers.clone();
+        }
+        self.voters.iter().map(|voter| (voter.host.clone(), voter.port)).collect()
+    }
+
+    /// The data directories that this node's roles use, each once.
+    pub fn directories(&self) -> Vec<PathBuf> {
+        let mut all = if self.roles.broker { self.log_dirs.clone() } else { Vec::new() };
+        if self.roles.controller && !all.contains(&self.metadata_log_dir) {
+            all.push(self.metadata_log_dir.clone());
+        }
+        all
+    }
+
+    /// The host under which others connect to one of this node's listeners for Kafka's protocol.
+    pub fn host_of(&self, listener: &str) -> Option<&str> {
+        let Some(of_controller) = self.listeners.controller_advertised.as_ref().filter(|l| l.name == listener) else {
+            return self.advertised(listener).map(|endpoint| endpoint.host.as_str());
+        };
+        let as_voter = self.voters.iter().find(|voter| voter.node_id == self.node_id);
+        Some(as_voter.map_or(&of_controller.host, |voter| &voter.host))
+    }
+
+    /// The advertised address of a broker listener.
+    pub fn advertised(&self, listener: &str) -> Option<&Endpoint> {
+        self.listeners.advertised.iter().find(|endpoint| endpoint.name == listener)
+    }
+}
+
+fn node_id(settings: &Settings) -> Result<i32, ConfigError> {
+    let (node, broker) = (settings.is_given(node::NODE_ID), settings.is_given(node::BROKER_ID));
+    if node && broker && settings.raw(node::NODE_ID) != settings.raw(node::BROKER_ID) {
+        return Err(ConfigError::Contradiction(
+            "node.id and broker.id are both set and differ: keep node.id".to_owned(),
+        ));
+    }
+    let names_controllers = settings.is_given(node::CONTROLLER_QUORUM_VOTERS)
+        || settings.is_given(node::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS);
+    match (node, broker) {
+        (true, _) => settings.number(node::NODE_ID),
+        (false, true) => match settings.number(node::BROKER_ID)? {
+            id if id >= 0 => Ok(id),
+            _ => Err(settings.refuse(node::BROKER_ID, "a whole number, 0 or more")),
+        },
+        (false, false) if names_controllers => Err(ConfigError::Missing {
+            key: node::NODE_ID.name(),
+            why: "each node of a cluster needs its own number, 0 or more".to_owned(),
+        }),
+        (false, false) => settings.number(node::NODE_ID),
+    }
+}
+
+fn log_dirs(settings: &Settings) -> Result<Vec<PathBuf>, ConfigError> {
+    let key = if settings.is_given(node::LOG_DIRS) { node::LOG_DIRS } else { node::LOG_DIR };
+    if !settings.has_file() && !settings.is_given(key) {
+        return Ok(vec![PathBuf::from(DEFAULT_DATA_DIRECTORY)]);
+    }
+    let dirs = settings.list(key).into_iter().map(|path| local_path(settings, key, path));
+    let dirs = dirs.collect::<Result<Vec<PathBuf>, ConfigError>>()?;
+    if dirs.is_empty() {
+        return Err(settings.refuse(key, "at least one directory"));
+    }
+    match (1..dirs.len()).find(|i| dirs[..*i].contains(&dirs[*i])) {
+        Some(i) => Err(settings.refuse(key, format!("each directory once; {} is listed twice", dirs[i].display()))),
+        None => Ok(dirs),
+    }
+}
+
+/// Refuses Windows paths on other systems, where they would name a folder like `C:kafkadata` below
+/// the working directory.
+fn local_path<T>(settings: &Settings, key: Setting<T>, path: &str) -> Result<PathBuf, ConfigError> {
+    let has_drive = path.as_bytes().first().is_some_and(u8::is_ascii_alphabetic) && path[1..].starts_with(':');
+    // In a properties file, a backslash and the next letter may have become a control character.
+    if !cfg!(windows) && (has_drive || path.contains(char::is_control)) {
+        let allowed =
+            "a folder of this machine, as in /var/lib/raftsman, and not a path of Windows (WSL has C: at /mnt/c)";
+        return Err(settings.refuse(key, allowed));
+    }
+    Ok(PathBuf::from(path))
+}
+
+fn check_sessions(settings: &Settings) -> Result<(), ConfigError> {
+    let heartbeat: i64 = settings.number(node::BROKER_HEARTBEAT_INTERVAL_MS)?;
+    let session: i64 = settings.number(node::BROKER_SESSION_TIMEOUT_MS)?;
+    if heartbeat < 1 {
+        return Err(settings.refuse(node::BROKER_HEARTBEAT_INTERVAL_MS, "a whole number, 1 or more"));
+    }
+    // Kafka's rule for these two keys. It keeps one lost heartbeat from ending the session.
+    if session < heartbeat * 2 {
+        let allowed = format!("twice broker.heartbeat.interval.ms ({heartbeat}) or more");
+        return Err(settings.refuse(node::BROKER_SESSION_TIMEOUT_MS, allowed));
+    }
+    Ok(())
+}
+
+/// An empty token ends the start, because it usually comes from a secret that is missing.
+fn metrics_token(settings: &Settings) -> Result<Option<BearerToken>, ConfigError> {
+    let key = node::METRICS_BEARER_TOKEN;
+    match settings.as_written(key.name()).map(str::trim) {
+        None => Ok(None),
+        Some(token) if !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic()) => {
+            Ok(Some(BearerToken::new(token)))
+        }
+        Some(_) => Err(ConfigError::Contradiction(format!(
+            "{key} is empty or has characters that an HTTP header cannot hold: set letters and digits, or remove it"
+        ))),
+    }
+}
+
+fn health_listener(settings: &Settings) -> Result<Option<(String, u16)>, ConfigError> {
+    let key = node::HEALTH_LISTENER;
+    let Some(text) = settings.text(key) else { return Ok(None) };
+    parse_host_port(text).map(Some).ok_or_else(|| settings.refuse(key, "host:port, as in 127.0.0.1:8080"))
+}
+
+/// The host that is advertised when none is configured: this machine's name, as in Kafka. It is
+/// `localhost` if that name does not resolve, or if the node was started without a file, which is
+/// usually done to try it out.
+fn own_host(has_file: bool) -> String {
+    let resolves = |name: &str| (name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some());
+    let name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    match name.trim() {
+        name if has_file && !name.is_empty() && resolves(name) => name.to_owned(),
+        _ => "localhost".to_owned(),
+    }
+}

@@ -1,0 +1,138 @@
+use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_client::{ClientOptions, ClientTls, Security, TlsSettings};
+use raftsman_config::resolve_placeholders;
+
+use super::properties::{Properties, read_values};
+use crate::failure::Failure;
+
+/// How often a tool looks for added partitions and topics. Kafka's five minutes are long for a
+/// person who watches.
+const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
+
+/// The beginnings of keys that shared files have and no tool reads. Their placeholders may refer to
+/// secrets that are not on this machine.
+const UNREAD_SECRETS: [&str; 3] = ["basic.auth.", "schema.registry.", "confluent."];
+
+const PROTOCOL: &str = "security.protocol";
+
+/// A client's properties, from `--command-config` files and `--command-property` flags (and their
+/// older spellings).
+#[derive(Debug, Clone, Default)]
+pub struct ClientProperties {
+    values: Properties,
+}
+
+impl Deref for ClientProperties {
+    type Target = Properties;
+
+    fn deref(&self) -> &Properties {
+        &self.values
+    }
+}
+
+impl DerefMut for ClientProperties {
+    fn deref_mut(&mut self) -> &mut Properties {
+        &mut self.values
+    }
+}
+
+impl ClientProperties {
+    /// Reads a file, if one is named, and the flags over it.
+    ///
+    /// # Errors
+    /// The file cannot be read, or its security settings cannot be used.
+    pub fn read(file: Option<&Path>, flags: &[(String, String)]) -> Result<ClientProperties, Failure> {
+        let values = read_values(file, flags)?;
+        // The protocol itself may be a placeholder.
+        let is_plaintext =
+            values.get(PROTOCOL).is_none_or(|name| name.trim().to_ascii_uppercase().ends_with("PLAINTEXT"));
+        let is_unread = |(key, _): &(String, String)| {
+            UNREAD_SECRETS.iter().any(|start| key.starts_with(start)) || (is_plaintext && key.starts_with("ssl."))
+        };
+        let (unread, mut values): (BTreeMap<_, _>, _) = values.into_iter().partition(is_unread);
+        resolve_placeholders(&mut values).map_err(Failure::Usage)?;
+        values.extend(unread);
+        let properties = ClientProperties { values: Properties::new(values) };
+        properties.security()?;
+        Ok(properties)
+    }
+
+    /// How the client encrypts and authenticates, if it has to.
+    fn security(&self) -> Result<Security, Failure> {
+        let (has_tls, has_sasl) = match self.get(PROTOCOL).unwrap_or("PLAINTEXT").to_ascii_uppercase().as_str() {
+            "PLAINTEXT" => (false, false),
+            "SSL" => (true, false),
+            "SASL_PLAINTEXT" => (false, true),
+            "SASL_SSL" => (true, true),
+            other => {
+                let allowed = "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
+                return Err(Failure::Usage(format!("{PROTOCOL}={other} is not allowed: expected {allowed}")));
+            }
+        };
+        let tls = has_tls.then(|| {
+            let settings = TlsSettings::read(|key| self.get(key).map(str::to_owned));
+            let tls = settings.and_then(|settings| ClientTls::new("the client", settings));
+            tls.map(Arc::new).map_err(|error| Failure::Usage(error.to_string()))
+        });
+        Ok(Security::new(tls.transpose()?, has_sasl.then(|| super::login_properties::login(self)).transpose()?))
+    }
+
+    /// The options every client has.
+    ///
+    /// # Errors
+    /// A timeout is not a whole number.
+    pub fn client_options(&self, client_id: &str) -> Result<ClientOptions, Failure> {
+        // Marked as used: the flag overrides it, as in Kafka's tools, and most files have it.
+        self.get("bootstrap.servers");
+        let defaults = ClientOptions::default();
+        let retry_backoff = self.millis("retry.backoff.ms")?.unwrap_or(defaults.retry_backoff);
+        let retry_backoff_max = self.millis("retry.backoff.max.ms")?;
+        Ok(ClientOptions {
+            client_id: self.get("client.id").unwrap_or(client_id).to_owned(),
+            security: self.security()?,
+            connect_timeout: self.millis("socket.connection.setup.timeout.ms")?.unwrap_or(defaults.connect_timeout),
+            request_timeout: self.millis("request.timeout.ms")?.unwrap_or(defaults.request_timeout),
+            api_timeout: self.millis("default.api.timeout.ms")?.unwrap_or(defaults.api_timeout),
+            retry_backoff,
+            retry_backoff_max: retry_backoff_max.unwrap_or(defaults.retry_backoff_max.max(retry_backoff)),
+            metadata_max_age: self.millis("metadata.max.age.ms")?.unwrap_or(METADATA_MAX_AGE),
+            ..defaults
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn flags_stand_over_the_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("client.properties");
+        // As an editor on Windows saves it, with a byte-order mark.
+        std::fs::write(&path, "\u{feff}client.id=file\r\nrequest.timeout.ms=5").unwrap();
+        let flags = [("client.id".to_owned(), "flag".to_owned())];
+        let options = ClientProperties::read(Some(&path), &flags).unwrap().client_options("x").unwrap();
+        assert_eq!((options.client_id.as_str(), options.request_timeout.as_millis()), ("flag", 5));
+    }
+
+    #[test]
+    fn what_cannot_be_done_is_said() {
+        let secure = [("security.protocol".to_owned(), "TLS".to_owned())];
+        assert!(ClientProperties::read(None, &secure).unwrap_err().to_string().contains("PLAINTEXT"));
+        let login = [("security.protocol", "SASL_PLAINTEXT"), ("sasl.mechanism", "PLAIN")]
+            .map(|(k, v)| (k.to_owned(), v.to_owned()));
+        assert!(ClientProperties::read(None, &login).unwrap_err().to_string().contains("sasl.jaas.config"));
+        let store = [("security.protocol", "ssl"), ("ssl.truststore.location", "no-such.jks")]
+            .map(|(k, v)| (k.to_owned(), v.to_owned()));
+        assert!(ClientProperties::read(None, &store).unwrap_err().to_string().contains("no-such.jks"));
+        let bad = [("request.timeout.ms".to_owned(), "soon".to_owned())];
+        assert!(ClientProperties::read(None, &bad).unwrap().client_options("x").is_err());
+        assert!(ClientProperties::read(Some(Path::new("no-such.properties")), &[]).is_err());
+    }
+}
