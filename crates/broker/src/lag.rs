@@ -1,7 +1,7 @@
 //! How far consumers are behind.
 
 use raftsman_protocol::Str;
-use raftsman_replica::Unread;
+use raftsman_replica::ConsumerLag;
 use raftsman_types::{Offset, TopicId, TopicIdPartition};
 
 use crate::api::BrokerState;
@@ -15,7 +15,7 @@ pub struct GroupLag {
     /// The offset that the group has committed: the next one that it reads.
     pub committed: Offset,
     /// `None` if the partition's leader did not answer.
-    pub unread: Option<Unread>,
+    pub unread: Option<ConsumerLag>,
 }
 
 /// The lag of every group that this broker coordinates. Each group has one coordinator, so the
@@ -40,7 +40,7 @@ pub async fn of_groups(state: &BrokerState) -> Vec<GroupLag> {
             unread: None,
         });
     }
-    for (lag, unread) in lags.iter_mut().zip(state.replicas.unread(positions).await) {
+    for (lag, unread) in lags.iter_mut().zip(state.replicas.consumer_lag(positions).await) {
         lag.unread = unread;
     }
     lags

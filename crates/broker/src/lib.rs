@@ -17,6 +17,7 @@ pub mod peers;
 pub mod quotas;
 pub mod schemas;
 pub mod share;
+pub mod sim;
 pub mod telemetry;
 
 pub use broker::{BoundListener, Broker, BrokerHandle, Health, StartError, metadata_is_current};

@@ -12,8 +12,12 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderName};
+<<<<<<< crates/http/src/health.rs
+use raftsman_broker::cluster::StatusSnapshot;
+=======
 use raftsman_broker::cluster::Status as BrokerStatus;
 use raftsman_config::BearerToken;
+>>>>>>> /tmp/w/l/build-time
 use raftsman_metadata::{Authorizer, MetadataImage};
 use tokio::sync::watch;
 
@@ -70,7 +74,7 @@ pub(crate) async fn ready(State(node): State<NodeHandles>) -> (StatusCode, Strin
 
 /// `catching_up` is the number of replicas to wait for; `None` if that is not known yet.
 fn readiness(node: &NodeHandles, catching_up: Option<usize>) -> (StatusCode, String) {
-    let broker = node.measured.broker.as_ref().map(|broker| broker.standing.status());
+    let broker = node.measured.broker.as_ref().map(|broker| broker.broker_status.snapshot());
     let reason = match (why_not_ready(&node.status.borrow(), broker.as_ref()), catching_up) {
         (Some(reason), _) => reason.to_owned(),
         (None, None) => "the node is starting".to_owned(),
@@ -81,7 +85,7 @@ fn readiness(node: &NodeHandles, catching_up: Option<usize>) -> (StatusCode, Str
 }
 
 /// Why clients should not be sent to the node now.
-fn why_not_ready(status: &Status, broker: Option<&BrokerStatus>) -> Option<&'static str> {
+fn why_not_ready(status: &Status, broker: Option<&StatusSnapshot>) -> Option<&'static str> {
     match broker {
         _ if status.failure.is_some() => Some("the node has failed, /health says why"),
         _ if !status.is_ready => Some("the node is starting"),
@@ -127,7 +131,7 @@ mod tests {
     #[test]
     fn clients_are_only_sent_to_a_broker_that_is_part_of_the_cluster() {
         let ready = Status { is_ready: true, ..Status::default() };
-        let broker = |unfenced, stopping| BrokerStatus {
+        let broker = |unfenced, stopping| StatusSnapshot {
             epoch: BrokerEpoch(1),
             unfenced,
             admitted: true,

@@ -36,6 +36,7 @@ pub mod raw;
 mod read_buffer;
 mod scanner;
 mod segment;
+pub mod sim;
 mod storage;
 mod tail_cache;
 

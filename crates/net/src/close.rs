@@ -4,13 +4,13 @@ use std::borrow::Cow;
 /// for example after a failed produce request with acks=0, or a malformed request.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{reason}")]
-pub struct Close {
+pub struct CloseReason {
     /// The reason, for the log.
     pub reason: Cow<'static, str>,
 }
 
-impl Close {
-    pub fn because(reason: impl Into<Cow<'static, str>>) -> Close {
-        Close { reason: reason.into() }
+impl CloseReason {
+    pub fn because(reason: impl Into<Cow<'static, str>>) -> CloseReason {
+        CloseReason { reason: reason.into() }
     }
 }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use raftsman_protocol::Frame;
 use raftsman_types::{Caller, Principal};
 
-use crate::Close;
+use crate::CloseReason;
 
 /// Length of the shortest request header.
 pub(crate) const HEADER_BYTES_MIN: usize = 8;
@@ -56,7 +56,7 @@ impl From<Frame> for Reply {
 }
 
 /// Carries out a request.
-pub type Answer = Pin<Box<dyn Future<Output = Result<Reply, Close>>>>;
+pub type Answer = Pin<Box<dyn Future<Output = Result<Reply, CloseReason>>>>;
 
 /// A request that has been recognized but not begun. Its future does nothing before its first poll.
 pub struct Dispatched {
@@ -72,7 +72,7 @@ impl Dispatched {
     }
 
     /// No request: ends the connection.
-    pub(crate) fn closes(close: Close) -> Dispatched {
+    pub(crate) fn closes(close: CloseReason) -> Dispatched {
         Dispatched { answer: Box::pin(std::future::ready(Err(close))), overlaps: false }
     }
 
@@ -109,14 +109,14 @@ pub trait ConnectionDispatcher: Send {
     /// only the connection.
     ///
     /// # Errors
-    /// [`Close`] for a frame that is no request this broker serves.
-    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close>;
+    /// [`CloseReason`] for a frame that is no request this broker serves.
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason>;
 
     /// As [`Self::dispatch`], for the ApiVersions request of a client that still has to log in.
     ///
     /// # Errors
     /// As there.
-    fn dispatch_before_login(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+    fn dispatch_before_login(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.dispatch(frame, caller)
     }
 

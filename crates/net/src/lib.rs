@@ -35,13 +35,13 @@ mod stream;
 mod tests;
 mod threads;
 
-pub use close::Close;
+pub use close::CloseReason;
 pub use config::{BROKERS_ROOM, LimitsOfListener, MAX_CONNECTIONS, NetworkConfig};
 pub use connection::BROKER_CLIENT_PREFIX;
 pub use connection::grpc::GrpcService;
 pub use dial::{HttpClient, HttpError, HttpLimits};
 pub use dial::{Login, Security, connect, connector, endpoint, join_host_port, resolve};
-pub use dial::{Patience, Provider, TokenSource};
+pub use dial::{Provider, ProviderTimeouts, TokenSource};
 pub use dispatcher::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 pub use exchange::{Exchange, ExchangeError, PipelinedExchange, ServedVersions};
 pub use limits::controller::ControllerLimiter;

@@ -11,7 +11,7 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::Poll;
 
-use crate::Close;
+use crate::CloseReason;
 
 static CONTAINED: AtomicU64 = AtomicU64::new(0);
 
@@ -24,9 +24,9 @@ thread_local! {
 #[error("{0} ended in a panic, which is a bug in Raftsman")]
 pub struct Panicked(&'static str);
 
-impl From<Panicked> for Close {
-    fn from(panicked: Panicked) -> Close {
-        Close::because(panicked.to_string())
+impl From<Panicked> for CloseReason {
+    fn from(panicked: Panicked) -> CloseReason {
+        CloseReason::because(panicked.to_string())
     }
 }
 

@@ -16,7 +16,7 @@
 //!   `settings`, `metrics`, `metered_bucket`, `wakes`.
 //!
 //! All of that is synchronous, except for `background::drivers`, `streams` and the work on the
-//! bucket. In a simulation [`stepped`] replaces the first two, and hands out the last as futures.
+//! bucket. In a simulation [`sim`] replaces the first two, and hands out the last as futures.
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
@@ -25,6 +25,7 @@ mod background;
 mod bookkeeping;
 mod clock;
 mod config;
+mod consumer_lag;
 mod contact;
 mod description;
 mod disk;
@@ -37,18 +38,18 @@ mod partition;
 mod publish;
 mod requests;
 mod settings;
+pub mod sim;
 mod startup;
-pub mod stepped;
 mod streams;
 #[cfg(test)]
 mod tests;
 mod throttle;
-mod unread;
 mod wakes;
 
 pub use bookkeeping::absent::MissingReplicas;
 pub use clock::{Clock, SystemClock};
 pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig};
+pub use consumer_lag::ConsumerLag;
 pub use contact::heartbeats::HeartbeatAnswer;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 pub use description::{DirectoryDescription, DirectoryState};
@@ -71,5 +72,4 @@ pub use requests::refused_batches::RefusedBatches;
 pub use requests::transactions::{TransactionGuard, TransactionStatus, TransactionalBatch};
 pub use startup::replicas::OpenError;
 pub use streams::service::{LeaderStream, ReplicationService};
-pub use unread::Unread;
 pub use wakes::HeldWakes;

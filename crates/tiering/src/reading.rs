@@ -27,7 +27,7 @@ pub struct Reader<'a> {
 
 /// Why a read has no result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Unread {
+pub enum RemoteReadError {
     Missing(Address),
     /// The records of a batch with a valid checksum cannot be decoded.
     Undecodable,
@@ -47,7 +47,7 @@ pub struct RemoteBatches {
 /// A record's offset, timestamp and leader epoch.
 pub type FoundRecord = (Offset, i64, LeaderEpoch);
 
-type Visit<T> = Result<ControlFlow<T>, Unread>;
+type Visit<T> = Result<ControlFlow<T>, RemoteReadError>;
 
 impl Reader<'_> {
     /// Reads whole batches, starting with the first that has an offset from `from` on. `None` if the
@@ -55,7 +55,12 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// An object has to be loaded first.
-    pub fn read(&self, from: Offset, max_bytes: usize, at_least_one: bool) -> Result<Option<RemoteBatches>, Unread> {
+    pub fn read(
+        &self,
+        from: Offset,
+        max_bytes: usize,
+        at_least_one: bool,
+    ) -> Result<Option<RemoteBatches>, RemoteReadError> {
         self.visit_pieces(from, |_| true, &mut |piece| {
             let index = self.index(piece)?;
             let Some(entry) = index.blocks_from(from).first() else { return Ok(ControlFlow::Continue(())) };
@@ -85,7 +90,7 @@ impl Reader<'_> {
             }
             Ok(if room == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         });
-        if let Err(Unread::Missing(page)) = visited {
+        if let Err(RemoteReadError::Missing(page)) = visited {
             ahead.push(page);
         }
         ahead
@@ -94,8 +99,8 @@ impl Reader<'_> {
     /// The first record below `upto` whose timestamp is at least this one. Decompresses batches.
     ///
     /// # Errors
-    /// [`Unread`].
-    pub fn find(&self, timestamp: i64, upto: Offset) -> Result<Option<FoundRecord>, Unread> {
+    /// [`RemoteReadError`].
+    pub fn find(&self, timestamp: i64, upto: Offset) -> Result<Option<FoundRecord>, RemoteReadError> {
         let start = self.log.start;
         let may_have = |piece: &Piece| piece.start < upto && piece.max_timestamp >= timestamp;
         let found = self.visit_pieces(start, may_have, &mut |piece| {
@@ -115,8 +120,8 @@ impl Reader<'_> {
     /// The largest timestamp of a record that is not deleted; -1 if there is none.
     ///
     /// # Errors
-    /// [`Unread`].
-    pub fn largest_timestamp(&self) -> Result<i64, Unread> {
+    /// [`RemoteReadError`].
+    pub fn largest_timestamp(&self) -> Result<i64, RemoteReadError> {
         let (start, Some(manifest)) = (self.log.start, self.manifest()?) else { return Ok(-1) };
         let whole = manifest.pieces_from(start).iter().filter(|piece| piece.start >= start);
         let mut largest = whole.map(|piece| piece.max_timestamp).max().unwrap_or(-1);
@@ -149,7 +154,7 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// An object has to be loaded first.
-    pub fn epoch_end(&self, epoch: LeaderEpoch) -> Result<Option<(LeaderEpoch, Offset)>, Unread> {
+    pub fn epoch_end(&self, epoch: LeaderEpoch) -> Result<Option<(LeaderEpoch, Offset)>, RemoteReadError> {
         let Some(manifest) = self.manifest()? else { return Ok(None) };
         let later = manifest.epochs.partition_point(|entry| entry.epoch <= epoch.0);
         let known = later.checked_sub(1).map_or(epoch, |known| LeaderEpoch(manifest.epochs[known].epoch));
@@ -163,7 +168,7 @@ impl Reader<'_> {
         from: Offset,
         wanted: impl Fn(&Piece) -> bool,
         visit: &mut dyn FnMut(&Piece) -> Visit<T>,
-    ) -> Result<Option<T>, Unread> {
+    ) -> Result<Option<T>, RemoteReadError> {
         let Some(manifest) = self.manifest()? else { return Ok(None) };
         for entry in manifest.pieces_from(from).iter().filter(|entry| wanted(entry)) {
             let page = entry.is_page.then(|| self.manifest_named(&entry.name)).transpose()?;
@@ -177,30 +182,30 @@ impl Reader<'_> {
         Ok(None)
     }
 
-    fn manifest(&self) -> Result<Option<Arc<Manifest>>, Unread> {
+    fn manifest(&self) -> Result<Option<Arc<Manifest>>, RemoteReadError> {
         self.log.manifest.as_deref().map(|name| self.manifest_named(name)).transpose()
     }
 
-    fn manifest_named(&self, name: &str) -> Result<Arc<Manifest>, Unread> {
+    fn manifest_named(&self, name: &str) -> Result<Arc<Manifest>, RemoteReadError> {
         let address = Address::of_manifest(name);
         match (self.objects)(&address) {
             Some(Object::Manifest(manifest)) => Ok(manifest),
-            _ => Err(Unread::Missing(address)),
+            _ => Err(RemoteReadError::Missing(address)),
         }
     }
 
-    fn index(&self, piece: &Piece) -> Result<Arc<PieceIndex>, Unread> {
+    fn index(&self, piece: &Piece) -> Result<Arc<PieceIndex>, RemoteReadError> {
         let address = Address::of_index(piece);
         match (self.objects)(&address) {
             Some(Object::Index(index)) => Ok(index),
-            _ => Err(Unread::Missing(address)),
+            _ => Err(RemoteReadError::Missing(address)),
         }
     }
 
-    fn block(&self, address: &Address) -> Result<Arc<Block>, Unread> {
+    fn block(&self, address: &Address) -> Result<Arc<Block>, RemoteReadError> {
         match (self.objects)(address) {
             Some(Object::Block(block)) => Ok(block),
-            _ => Err(Unread::Missing(address.clone())),
+            _ => Err(RemoteReadError::Missing(address.clone())),
         }
     }
 }
@@ -215,7 +220,7 @@ fn visit_records<T>(
     let batches = split_batches(block.read(start, usize::MAX, true).0, false).flatten();
     for batch in batches.filter(|batch| batch.header().max_timestamp >= timestamp) {
         for record in batch.records() {
-            let record = record.map_err(|_| Unread::Undecodable)?;
+            let record = record.map_err(|_| RemoteReadError::Undecodable)?;
             if record.timestamp >= timestamp && record.offset >= start {
                 let visited = visit((record.offset, record.timestamp, batch.header().partition_leader_epoch));
                 if visited.is_break() {

@@ -8,7 +8,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
 use raftsman_testkit::Minio;
-use raftsman_tiering::{Bucket, BucketError, MemoryBucket};
+use raftsman_tiering::sim::MemoryBucket;
+use raftsman_tiering::{Bucket, BucketError};
 use tokio::runtime::Runtime;
 
 use crate::tiering::azurite::Azurite;

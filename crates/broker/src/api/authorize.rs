@@ -5,12 +5,12 @@ pub use raftsman_metadata::{Operation, Resource};
 use raftsman_protocol::Request;
 use raftsman_types::ErrorCode;
 
-use super::{Close, Context, Node};
+use super::{CloseReason, Context, Node};
 
 /// A request that names one resource, so that the registry can refuse it before its handler runs.
 pub(super) trait Refusable: Request {
     fn resource(&self) -> Resource<'_>;
-    fn refusal(self, version: i16, error: ErrorCode) -> Result<Self::Response, Close>;
+    fn refusal(self, version: i16, error: ErrorCode) -> Result<Self::Response, CloseReason>;
 }
 
 /// Implements [`Refusable`]. Takes the request, its resource with the field that names it, and
@@ -27,7 +27,7 @@ macro_rules! refusable {
                 raftsman_metadata::Resource::$resource $((&self.$name))?
             }
 
-            fn refusal(self, $version: i16, $error: raftsman_types::ErrorCode) -> Result<Self::Response, Close> {
+            fn refusal(self, $version: i16, $error: raftsman_types::ErrorCode) -> Result<Self::Response, CloseReason> {
                 let $this = self;
                 $answer
             }

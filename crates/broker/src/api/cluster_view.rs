@@ -30,7 +30,7 @@ impl<'a> ClusterView<'a> {
         ClusterView {
             image,
             listener: ctx.peer.listener.clone(),
-            this_broker: state.standing.node_id,
+            this_broker: state.broker_status.node_id,
             replicas: state.replicas.clone(),
             in_contact: state.replicas.is_in_contact(),
         }

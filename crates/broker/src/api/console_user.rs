@@ -16,7 +16,7 @@ use raftsman_metadata::{Operation, Resource};
 use raftsman_protocol::ApiKey;
 use raftsman_types::{Caller, IncarnationId, Principal};
 
-use super::{BrokerState, Close};
+use super::{BrokerState, CloseReason};
 use crate::peers::is_of_broker;
 
 /// The client id of the console, also for quotas.
@@ -102,7 +102,7 @@ pub fn console_client_id(incarnation: IncarnationId, user: Option<&Caller>) -> S
 /// # Errors
 /// The client id names a user, and the connection is not that of a broker, or the request is none of
 /// the console's.
-pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Result<Caller, Close> {
+pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Result<Caller, CloseReason> {
     let authorizer = &state.config.authorizer;
     let named = caller.client_id.as_deref().and_then(parse);
     let is_node = || {
@@ -118,10 +118,10 @@ pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Resul
     let is_proxy = caller.client_id.as_deref().is_some_and(|id| id.starts_with(PROXY_CLIENT_ID));
     let (client_id, requests) = if is_proxy { (PROXY_CLIENT_ID, PROXY_REQUESTS) } else { (CLIENT_ID, REQUESTS) };
     if !is_node() || state.metadata.load().brokers.values().all(|broker| broker.incarnation != incarnation) {
-        return Err(Close::because("only a node's console or HTTP proxy may ask in another user's name"));
+        return Err(CloseReason::because("only a node's console or HTTP proxy may ask in another user's name"));
     }
     if !requests.contains(&key) {
-        return Err(Close::because(format!("{key} cannot be sent in another user's name")));
+        return Err(CloseReason::because(format!("{key} cannot be sent in another user's name")));
     }
     Ok(Caller { principal, address, client_id: Some(client_id.into()), ..caller })
 }

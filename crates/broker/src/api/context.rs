@@ -7,9 +7,9 @@ use raftsman_types::Caller;
 
 use super::fetch_sessions::FetchSessions;
 use super::produce_queue::ProduceHistory;
-use crate::cluster::{ControllerClient, MetadataCache, ProducerIds, Standing};
+use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
-use crate::coordinator::{Asker, CoordinatorService, MarkerWriter, ShareStateService, TransactionService};
+use crate::coordinator::{CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ClientQuotas};
 use crate::schemas::SchemaService;
@@ -41,8 +41,8 @@ impl Context {
     }
 
     /// The client of this request, as coordinators know it.
-    pub fn asker(&self, version: i16) -> Asker {
-        Asker {
+    pub fn request_context(&self, version: i16) -> RequestContext {
+        RequestContext {
             version,
             client_id: self.caller.client_id.as_deref().map(Str::copy_from).unwrap_or_default(),
             client_host: Str::from(format!("/{}", self.peer.address.ip())),
@@ -54,7 +54,7 @@ impl Context {
 pub struct BrokerState {
     pub config: Arc<BrokerConfig>,
     /// This broker's id and epoch, and whether it is fenced.
-    pub standing: Arc<Standing>,
+    pub broker_status: Arc<BrokerStatus>,
     pub metadata: MetadataCache,
     /// Sends requests to the active controller.
     pub controller: ControllerClient,

@@ -34,4 +34,4 @@ pub use console_user::{console_client_id, proxy_client_id};
 pub use context::{BrokerState, Context};
 pub use fetch_sessions::FetchSessions;
 pub use node::Node;
-pub use raftsman_net::Close;
+pub use raftsman_net::CloseReason;

@@ -16,7 +16,7 @@ use raftsman_types::Caller;
 use super::authorize::Refusable;
 use super::produce_queue::ProduceHistory;
 use super::{
-    Answered, BrokerState, Close, Context, Node, admin, cluster, console_user, data, groups, security, share,
+    Answered, BrokerState, CloseReason, Context, Node, admin, cluster, console_user, data, groups, security, share,
     transactions, waiting_room,
 };
 use crate::cluster::{ControllerClient, MetadataCache};
@@ -104,7 +104,7 @@ macro_rules! api {
 pub(super) use api;
 
 /// Answers a request that only reads.
-pub(super) async fn reading(answer: impl Future<Output = Result<Reply, Close>>) -> Result<Reply, Close> {
+pub(super) async fn reading(answer: impl Future<Output = Result<Reply, CloseReason>>) -> Result<Reply, CloseReason> {
     contain_future("a request that only reads", answer).await?
 }
 
@@ -209,7 +209,7 @@ impl Node for BrokerState {
     }
 
     fn cluster_id(&self) -> Option<Arc<str>> {
-        self.standing.cluster_id()
+        self.broker_status.cluster_id()
     }
 
     fn apis(&self) -> Vec<(ApiKey, i16, i16)> {
@@ -251,8 +251,8 @@ impl Call {
     pub(super) async fn serve<S: Node, R: Request, A: Into<Answered<R::Response>>>(
         mut self,
         context: Arc<Context<S>>,
-        handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, Close>,
-    ) -> Result<Reply, Close> {
+        handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, CloseReason>,
+    ) -> Result<Reply, CloseReason> {
         let began = Instant::now();
         let quotas = &context.quotas;
         let for_bytes =
@@ -274,29 +274,32 @@ impl Call {
         self,
         operation: Operation,
         context: Arc<Context<S>>,
-        handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, Close>,
-    ) -> Result<Reply, Close> {
-        let checked = async move |ctx: &Context<S>, request: R, version: i16| -> Result<Answered<R::Response>, Close> {
-            if ctx.is_authorized(operation, request.resource()) {
-                return handle(ctx, request, version).await.map(Into::into);
-            }
-            let error = request.resource().refusal();
-            request.refusal(version, error).map(Answered::from)
-        };
+        handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, CloseReason>,
+    ) -> Result<Reply, CloseReason> {
+        let checked =
+            async move |ctx: &Context<S>, request: R, version: i16| -> Result<Answered<R::Response>, CloseReason> {
+                if ctx.is_authorized(operation, request.resource()) {
+                    return handle(ctx, request, version).await.map(Into::into);
+                }
+                let error = request.resource().refusal();
+                request.refusal(version, error).map(Answered::from)
+            };
         self.serve::<S, R, Answered<R::Response>>(context, checked).await
     }
 
-    pub(super) fn decode<R: Request>(&mut self) -> Result<R, Close> {
+    pub(super) fn decode<R: Request>(&mut self) -> Result<R, CloseReason> {
         // As in Kafka, bytes after the request are ignored. They are released, so that the request
         // is the only owner of its frame.
         let mut body = std::mem::replace(&mut self.body, Reader::new(Bytes::new()));
-        contain("decoding a request", || R::decode(&mut body, self.version))?
-            .map_err(|e| Close::because(format!("a malformed {} request of version {}: {e}", R::KEY, self.version)))
+        contain("decoding a request", || R::decode(&mut body, self.version))?.map_err(|e| {
+            CloseReason::because(format!("a malformed {} request of version {}: {e}", R::KEY, self.version))
+        })
     }
 
-    pub(super) fn respond<M: Message>(&self, key: ApiKey, response: &M) -> Result<Frame, Close> {
-        contain("encoding an answer", || encode_response(key, self.version, self.correlation_id, response))?
-            .map_err(|e| Close::because(format!("the {key} answer cannot be written in version {}: {e}", self.version)))
+    pub(super) fn respond<M: Message>(&self, key: ApiKey, response: &M) -> Result<Frame, CloseReason> {
+        contain("encoding an answer", || encode_response(key, self.version, self.correlation_id, response))?.map_err(
+            |e| CloseReason::because(format!("the {key} answer cannot be written in version {}: {e}", self.version)),
+        )
     }
 }
 
@@ -356,14 +359,14 @@ impl ClientConnection {
         usize::try_from(code).ok().and_then(|index| *self.by_key.get(index)?)
     }
 
-    fn prepare(&mut self, frame: Bytes, caller: &Caller, has_quotas: bool) -> Result<Dispatched, Close> {
+    fn prepare(&mut self, frame: Bytes, caller: &Caller, has_quotas: bool) -> Result<Dispatched, CloseReason> {
         let request_bytes = frame.len();
         let mut body = Reader::new(frame);
-        let header =
-            RequestHeader::decode(&mut body).map_err(|e| Close::because(format!("a malformed request header: {e}")))?;
+        let header = RequestHeader::decode(&mut body)
+            .map_err(|e| CloseReason::because(format!("a malformed request header: {e}")))?;
         let version = header.api_version;
         let Some(api) = self.api(header.api_key) else {
-            return Err(Close::because(match ApiKey::from_code(header.api_key) {
+            return Err(CloseReason::because(match ApiKey::from_code(header.api_key) {
                 Some(key) => format!("{key} is not served"),
                 None => format!("no API has the key {}; is this a client of Kafka's protocol?", header.api_key),
             }));
@@ -385,7 +388,7 @@ impl ClientConnection {
             state: self.state.clone(),
         });
         let mut call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
-        if !self.state.standing.is_admitted() && api.key != ApiKey::ApiVersions {
+        if !self.state.broker_status.is_admitted() && api.key != ApiKey::ApiVersions {
             return waiting_room::refuse(api.key, &mut call);
         }
         let answer = (api.begin)(context, call);
@@ -402,29 +405,29 @@ impl ConnectionDispatcher for ClientConnection {
         !self.is_near_quota
     }
 
-    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.prepare(frame, caller, true)
     }
 
     /// Without quotas. Otherwise a stranger could use up those of any client id and fill the table
     /// of meters, and all logins would share the quota of `ANONYMOUS`.
-    fn dispatch_before_login(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+    fn dispatch_before_login(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.prepare(frame, caller, false)
     }
 }
 
 /// A request in an unsupported version ends the connection. Only ApiVersions gets an answer, in
 /// version 0 (KIP-511).
-pub(super) fn refuse_version<S>(api: &Api<S>, header: &RequestHeader) -> Result<Dispatched, Close> {
+pub(super) fn refuse_version<S>(api: &Api<S>, header: &RequestHeader) -> Result<Dispatched, CloseReason> {
     let (key, version) = (api.key, header.api_version);
     let (min, max) = (api.min_version, api.max_version);
     if key != ApiKey::ApiVersions {
-        return Err(Close::because(format!("{key} version {version} is not served, {min} to {max} are")));
+        return Err(CloseReason::because(format!("{key} version {version} is not served, {min} to {max} are")));
     }
     let correlation_id = header.correlation_id;
     let answer = async move {
         let frame = encode_response(key, 0, correlation_id, &cluster::api_versions::unsupported_version(min, max));
-        frame.map(Reply::from).map_err(|e| Close::because(e.to_string()))
+        frame.map(Reply::from).map_err(|e| CloseReason::because(e.to_string()))
     };
     Ok(Dispatched { answer: Box::pin(answer), overlaps: false })
 }

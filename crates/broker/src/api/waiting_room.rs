@@ -11,15 +11,15 @@ use raftsman_protocol::ApiKey;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseTopic};
 use raftsman_types::ErrorCode;
 
-use super::Close;
+use super::CloseReason;
 use super::registry::Call;
 
 /// Answers a request without the cluster's metadata.
 ///
 /// # Errors
 /// The connection ends.
-pub(super) fn refuse(key: ApiKey, call: &mut Call) -> Result<Dispatched, Close> {
-    let not_yet = || Close::because("this broker is not in its cluster yet; its log says what it waits for");
+pub(super) fn refuse(key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseReason> {
+    let not_yet = || CloseReason::because("this broker is not in its cluster yet; its log says what it waits for");
     if key != ApiKey::Metadata {
         return Err(not_yet());
     }

@@ -73,7 +73,7 @@ impl BrokerHandle {
     /// # Errors
     /// Why it never will.
     pub async fn wait_ready(&self) -> Result<(), String> {
-        let (mut ready, mut statuses) = (self.ready.clone(), self.state.standing.status_changes());
+        let (mut ready, mut statuses) = (self.ready.clone(), self.state.broker_status.status_changes());
         tokio::select! {
             opened = ready.wait_for(|ready| *ready) => {
                 opened.map(|_| ()).map_err(|_| "the broker was stopped".to_owned())
@@ -87,7 +87,7 @@ impl BrokerHandle {
 
     /// Waits until the broker has failed for good, and returns the reason.
     pub async fn wait_failed(&self) -> String {
-        let mut statuses = self.state.standing.status_changes();
+        let mut statuses = self.state.broker_status.status_changes();
         match statuses.wait_for(|status| status.failure.is_some()).await {
             Ok(status) => status.failure.clone().unwrap_or_default(),
             Err(_) => "the broker was stopped".to_owned(),
@@ -95,11 +95,11 @@ impl BrokerHandle {
     }
 
     pub fn health(&self) -> Health {
-        let standing = &self.state.standing;
-        let status = standing.status();
+        let broker_status = &self.state.broker_status;
+        let status = broker_status.snapshot();
         Health {
-            node_id: standing.node_id,
-            cluster_id: standing.cluster_id(),
+            node_id: broker_status.node_id,
+            cluster_id: broker_status.cluster_id(),
             broker_epoch: status.epoch,
             unfenced: status.unfenced,
             in_contact: status.epoch != BrokerEpoch::NONE && self.state.replicas.is_in_contact(),
@@ -119,7 +119,7 @@ impl BrokerHandle {
     /// Stops the broker. Returns whether its logs were closed cleanly. In a controlled shutdown the
     /// controller first moves its leaderships, while it still serves.
     pub async fn shutdown(mut self, controlled: bool) -> bool {
-        self.state.standing.set_stopping();
+        self.state.broker_status.set_stopping();
         if controlled && self.state.config.controlled_shutdown {
             self.hand_over().await;
         }
@@ -136,14 +136,14 @@ impl BrokerHandle {
     /// Waits until the controller has moved this broker's leaderships, or there is no point in
     /// waiting longer.
     async fn hand_over(&self) {
-        if self.state.standing.epoch() == BrokerEpoch::NONE {
+        if self.state.broker_status.epoch() == BrokerEpoch::NONE {
             return;
         }
         // With acks=1 the next leaders may not have the last records yet.
         let (replicas, until) = (&self.state.replicas, Instant::now() + COMMIT_PATIENCE);
         join_all(replicas.partitions().into_iter().map(|at| replicas.acked_committed(at, until))).await;
         self.wants_shutdown.send_replace(true);
-        let mut statuses = self.state.standing.status_changes();
+        let mut statuses = self.state.broker_status.status_changes();
         let done = statuses.wait_for(|status| status.may_shut_down || status.failure.is_some());
         tokio::select! {
             _ = done => {}

@@ -19,8 +19,8 @@ use super::{BoundListener, StartError};
 use crate::api::registry::Registry;
 use crate::api::{BrokerState, FetchSessions, own_topic_creator, topic_creator};
 use crate::cluster::{
-    ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds, Publisher,
-    Registration, Session, SessionObserver, Standing, Status, kernel_boot_id, report_removals,
+    BrokerStatus, ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds,
+    Publisher, Registration, Session, SessionObserver, StatusSnapshot, kernel_boot_id, report_removals,
 };
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, ShareStateService, TransactionService};
@@ -76,9 +76,9 @@ pub(super) fn start(
     let background = runtime("background", available.div_ceil(2).min(MOST_BACKGROUND_THREADS))?;
     let config = Arc::new(config);
     let incarnation = IncarnationId(Uuid::from_random(rand::random()));
-    let standing = Arc::new(Standing::new(config.node_id, incarnation, config.cluster_id.clone()));
+    let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, config.cluster_id.clone()));
     let (endpoints, security) = (config.controller_endpoints.clone(), config.controller_security.clone());
-    let controller = ControllerClient::new(lifecycle.handle().clone(), standing.clone(), endpoints, security);
+    let controller = ControllerClient::new(lifecycle.handle().clone(), broker_status.clone(), endpoints, security);
     let replicas = open_replicas(&config, directories, &controller, background.handle())?;
     let metadata = MetadataCache::default();
     let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
@@ -101,7 +101,7 @@ pub(super) fn start(
         client_metrics: ClientMetrics::default(),
         fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
         config: config.clone(),
-        standing,
+        broker_status,
         quotas,
         metadata,
         producer_ids,
@@ -126,7 +126,7 @@ pub(super) fn start(
         state.metadata.clone(),
         threads.clone(),
     ));
-    let opening = lifecycle.spawn(accept_when_admitted(acceptors, state.standing.status_changes(), set_ready));
+    let opening = lifecycle.spawn(accept_when_admitted(acceptors, state.broker_status.status_changes(), set_ready));
     let parts = Parts { state, threads, opening, lifecycle, background, publisher };
     Ok(BrokerHandle::new(parts, addresses, ready, wants_shutdown))
 }
@@ -224,9 +224,9 @@ fn acceptors(
 /// created before its start. Must be called within a runtime.
 pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
     let (set_current, is_current) = watch::channel(false);
-    let (mut images, standing) = (state.metadata.subscribe(), state.standing.clone());
+    let (mut images, broker_status) = (state.metadata.subscribe(), state.broker_status.clone());
     tokio::spawn(async move {
-        if images.wait_for(|image| standing.is_registered_in(image)).await.is_ok() {
+        if images.wait_for(|image| broker_status.is_registered_in(image)).await.is_ok() {
             set_current.send_replace(true);
         }
     });
@@ -241,7 +241,7 @@ const CLIENTS_WAIT: Duration = Duration::from_secs(2);
 /// `api::waiting_room`.
 async fn accept_when_admitted(
     acceptors: Vec<impl Future<Output = ()> + Send + 'static>,
-    mut statuses: watch::Receiver<Status>,
+    mut statuses: watch::Receiver<StatusSnapshot>,
     set_ready: watch::Sender<bool>,
 ) {
     let soon = tokio::time::timeout(CLIENTS_WAIT, statuses.wait_for(|status| status.unfenced)).await;
@@ -279,16 +279,16 @@ async fn free_clients_of_stuck_writes(
 /// Starts the metadata stream, and the thread that publishes new images.
 fn follow_metadata(state: &Arc<BrokerState>, lifecycle: &Runtime) -> Result<std::thread::JoinHandle<()>, StartError> {
     let controllers = state.controller.controllers().clone();
-    let (watch, images) = MetadataWatch::new(controllers, state.standing.clone());
-    let standing = state.standing.clone();
-    lifecycle.spawn(async move { standing.fail(watch.follow().await) });
+    let (watch, images) = MetadataWatch::new(controllers, state.broker_status.clone());
+    let broker_status = state.broker_status.clone();
+    lifecycle.spawn(async move { broker_status.fail(watch.follow().await) });
     let subscribers: Vec<Arc<dyn MetadataSubscriber>> =
         vec![Arc::new(Replicas(state.clone())), Arc::new(Coordinators(state.clone()))];
     let publisher = Publisher::new(state.metadata.clone(), subscribers);
     let runtime = tokio::runtime::Builder::new_current_thread().build()?;
     let thread = std::thread::Builder::new().name("metadata".to_owned());
-    let standing = state.standing.clone();
-    Ok(thread.spawn(move || runtime.block_on(publisher.run(standing, images)))?)
+    let broker_status = state.broker_status.clone();
+    Ok(thread.spawn(move || runtime.block_on(publisher.run(broker_status, images)))?)
 }
 
 fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: watch::Receiver<bool>) {
@@ -298,7 +298,7 @@ fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: w
     lifecycle.spawn(async move { report_removals(&shared.replicas, &shared.controller, &shared.metadata).await });
     let session = Session {
         client: state.controller.clone(),
-        standing: state.standing.clone(),
+        broker_status: state.broker_status.clone(),
         cache: state.metadata.clone(),
         registration: registration(state),
         observer: Arc::new(Replicas(state.clone())),

@@ -1,6 +1,6 @@
 //! This broker's membership in the cluster. No other module tracks it.
 //!
-//! [`Standing`] has the broker's id, epoch and state; `session` registers it with the active
+//! [`BrokerStatus`] has the broker's id, epoch and state; `session` registers it with the active
 //! controller and sends heartbeats; `watch` follows the metadata, and [`Publisher`] passes each
 //! image on: first to the replicas, then to the coordinators, and last to [`MetadataCache`], which
 //! requests read. Replicas and coordinators keep what they are given and never import this module.
@@ -17,7 +17,7 @@ mod publisher;
 mod registration;
 mod removals;
 mod session;
-mod standing;
+mod status;
 #[cfg(test)]
 mod tests;
 mod watch;
@@ -32,5 +32,5 @@ pub(crate) use publisher::Publisher;
 pub(crate) use registration::Registration;
 pub(crate) use removals::report_removals;
 pub(crate) use session::{Session, SessionObserver};
-pub use standing::{Standing, Status};
+pub use status::{BrokerStatus, StatusSnapshot};
 pub(crate) use watch::MetadataWatch;

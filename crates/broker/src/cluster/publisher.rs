@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_metadata::{MetadataDelta, MetadataImage};
 use tokio::sync::watch;
 
-use super::{MetadataCache, Standing};
+use super::{BrokerStatus, MetadataCache};
 
 /// A part of the broker that reacts to changes of the metadata.
 pub trait MetadataSubscriber: Send + Sync {
@@ -30,8 +30,8 @@ impl Publisher {
     ///
     /// The first image is one with this process's registration. Earlier ones have settings, users and
     /// ACLs that may have been replaced long ago.
-    pub(crate) async fn run(self, standing: Arc<Standing>, mut images: watch::Receiver<Arc<MetadataImage>>) {
-        if images.wait_for(|image| standing.is_registered_in(image)).await.is_err() {
+    pub(crate) async fn run(self, broker_status: Arc<BrokerStatus>, mut images: watch::Receiver<Arc<MetadataImage>>) {
+        if images.wait_for(|image| broker_status.is_registered_in(image)).await.is_err() {
             return;
         }
         self.cache.receive_from(images.clone());
@@ -97,7 +97,7 @@ mod tests {
         let recorder = Arc::new(Recorder { cache: cache.clone(), seen: Mutex::default() });
         let publisher = Publisher::new(cache.clone(), vec![recorder.clone()]);
         let (offered, images) = watch::channel(Arc::default());
-        let running = tokio::spawn(publisher.run(Arc::new(Standing::new(BrokerId(1), THIS_RUN, None)), images));
+        let running = tokio::spawn(publisher.run(Arc::new(BrokerStatus::new(BrokerId(1), THIS_RUN, None)), images));
         offered.send_replace(image(1, IncarnationId::ZERO));
         tokio::task::yield_now().await;
         assert_eq!((cache.load().version, cache.received().version), (0, 0));

@@ -6,7 +6,7 @@ use raftsman_rpc::controller::{RegisterBrokerRequest, Sender};
 use raftsman_rpc::{id_bytes, metadata as pb};
 use raftsman_types::{BrokerEpoch, DirectoryId, TopicIdPartition};
 
-use super::Standing;
+use super::BrokerStatus;
 use raftsman_replica::MissingReplicas;
 
 /// What this broker reports about itself when it registers.
@@ -40,20 +40,20 @@ impl Registration {
     /// the broker does not have.
     pub(super) fn request(
         &self,
-        standing: &Standing,
+        broker_status: &BrokerStatus,
         sender: Sender,
         missing: &MissingReplicas,
     ) -> RegisterBrokerRequest {
         let all = |replicas: &BTreeSet<TopicIdPartition>| replicas.iter().map(|at| (*at).into()).collect();
-        let last_epoch = standing.epoch();
+        let last_epoch = broker_status.epoch();
         let again = last_epoch != BrokerEpoch::NONE;
-        let offline = standing.offline_directories();
+        let offline = broker_status.offline_directories();
         let is_offline = |directory: &&DirectoryId| offline.contains(directory);
         let failed = self.offline_directories + self.directories.iter().filter(is_offline).count();
         let online = self.directories.iter().filter(|directory| !is_offline(directory));
         RegisterBrokerRequest {
             sender: Some(sender),
-            incarnation: id_bytes(standing.incarnation.0),
+            incarnation: id_bytes(broker_status.incarnation.0),
             listeners: self.listeners.iter().map(pb::Listener::from).collect(),
             inter_broker_listener: self.inter_broker_listener.to_string(),
             rack: self.rack.as_deref().map(str::to_owned),

@@ -13,7 +13,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
 use super::controller::{AttemptError, Purpose, classify};
-use super::{ControllerClient, MetadataCache, Registration, Standing};
+use super::{BrokerStatus, ControllerClient, MetadataCache, Registration};
 use raftsman_replica::{HeartbeatAnswer, MissingReplicas};
 
 /// The most unanswered heartbeats before a stream counts as stuck.
@@ -62,7 +62,7 @@ impl DuplicateRefusals {
 /// Registers this broker with the active controller and sends heartbeats, and registers again when it has to.
 pub(crate) struct Session {
     pub(crate) client: ControllerClient,
-    pub(crate) standing: Arc<Standing>,
+    pub(crate) broker_status: Arc<BrokerStatus>,
     pub(crate) cache: MetadataCache,
     pub(crate) registration: Registration,
     pub(crate) observer: Arc<dyn SessionObserver>,
@@ -85,7 +85,7 @@ impl Session {
     pub(crate) async fn run(mut self) {
         loop {
             if let Err(failure) = self.register().await {
-                return self.standing.fail(failure);
+                return self.broker_status.fail(failure);
             }
             self.hold_session().await;
         }
@@ -95,16 +95,17 @@ impl Session {
         let mut said = None;
         let mut refusals = DuplicateRefusals::default();
         loop {
-            let request = self.registration.request(&self.standing, self.client.sender(), &self.observer.missing());
+            let request =
+                self.registration.request(&self.broker_status, self.client.sender(), &self.observer.missing());
             let (trouble, wait) = match self.client.register(request).await {
                 Err(error) => (error.to_string(), RETRY),
                 Ok(reply) => {
                     match i16::try_from(reply.error_code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code) {
                         ErrorCode::None => {
                             let epoch = BrokerEpoch(reply.broker_epoch);
-                            self.standing.registered(&reply.cluster_id, epoch);
+                            self.broker_status.registered(&reply.cluster_id, epoch);
                             self.tell_registered(epoch).await;
-                            tracing::debug!(broker = %self.standing.node_id, %epoch, "registered");
+                            tracing::debug!(broker = %self.broker_status.node_id, %epoch, "registered");
                             return Ok(());
                         }
                         ErrorCode::InconsistentClusterId | ErrorCode::UnsupportedVersion => {
@@ -114,7 +115,7 @@ impl Session {
                         // if that process is gone.
                         ErrorCode::DuplicateBrokerRegistration => {
                             if refusals.proves_duplicate(Instant::now(), self.session_timeout) {
-                                return Err(format!("node.id={}: {}", self.standing.node_id, reply.error_message));
+                                return Err(format!("node.id={}: {}", self.broker_status.node_id, reply.error_message));
                             }
                             (reply.error_message, RETRY)
                         }
@@ -124,7 +125,7 @@ impl Session {
                 }
             };
             if said.as_ref() != Some(&trouble) {
-                tracing::warn!(broker = %self.standing.node_id, "not registered yet: {trouble}");
+                tracing::warn!(broker = %self.broker_status.node_id, "not registered yet: {trouble}");
                 said = Some(trouble);
             }
             tokio::time::sleep(wait).await;
@@ -151,12 +152,12 @@ impl Session {
             };
             match self.stream(&address).await {
                 StreamEnd::RegisterAgain => {
-                    tracing::warn!(broker = %self.standing.node_id, "the controller wants this broker to register again");
-                    self.standing.set_unfenced(false);
+                    tracing::warn!(broker = %self.broker_status.node_id, "the controller wants this broker to register again");
+                    self.broker_status.set_unfenced(false);
                     return;
                 }
                 StreamEnd::Misses => {
-                    self.standing.set_unfenced(false);
+                    self.broker_status.set_unfenced(false);
                     // A controller of an earlier version answers with the existing registration.
                     tokio::time::sleep(RETRY).await;
                     return;
@@ -203,7 +204,7 @@ impl Session {
         let mut ticks = tokio::time::interval(self.heartbeat_interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut images = self.cache.subscribe();
-        let mut offline = self.standing.offline_directory_changes();
+        let mut offline = self.broker_status.offline_directory_changes();
         let mut wants_shutdown = self.wants_shutdown.clone();
         let (mut last_reply, mut last_sent) = (Instant::now(), Instant::now());
         loop {
@@ -228,7 +229,7 @@ impl Session {
                 }
                 // A fenced broker is unfenced as soon as it has caught up, so it reports every
                 // version at once. Handovers of other brokers wait for a report, too.
-                Ok(()) = images.changed() => if self.standing.status().unfenced {
+                Ok(()) = images.changed() => if self.broker_status.snapshot().unfenced {
                     ticks.reset_at((last_sent + self.heartbeat_interval.min(HURRIED_INTERVAL)).max(Instant::now()));
                     continue;
                 },
@@ -268,9 +269,9 @@ impl Session {
         if let Some(sent) = sent {
             self.observer.controller_heard(sent.into_std(), &answer);
         }
-        self.standing.set_unfenced(!reply.fenced);
+        self.broker_status.set_unfenced(!reply.fenced);
         if reply.may_shut_down {
-            self.standing.set_may_shut_down();
+            self.broker_status.set_may_shut_down();
         }
         Ok(())
     }
@@ -287,7 +288,7 @@ impl Session {
 
     fn heartbeat(&self) -> BrokerHeartbeat {
         let image: Arc<MetadataImage> = self.cache.load();
-        let offline: BTreeSet<DirectoryId> = self.standing.offline_directories();
+        let offline: BTreeSet<DirectoryId> = self.broker_status.offline_directories();
         BrokerHeartbeat {
             sender: Some(self.client.sender()),
             metadata_version: image.version,

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tonic::Streaming;
 
-use super::Standing;
+use super::BrokerStatus;
 use super::controller::{AttemptError, Controllers, Purpose, classify};
 
 const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -24,7 +24,7 @@ const MAX_UPDATE_BYTES: usize = 16 << 20;
 /// controller continues.
 pub(crate) struct MetadataWatch {
     controllers: Arc<Controllers>,
-    standing: Arc<Standing>,
+    broker_status: Arc<BrokerStatus>,
     image: MetadataImage,
     offered: watch::Sender<Arc<MetadataImage>>,
     snapshot: Vec<MetadataRecord>,
@@ -49,11 +49,16 @@ impl MetadataWatch {
     /// Starts without metadata. The receiver gets the newest image and may miss others.
     pub(crate) fn new(
         controllers: Arc<Controllers>,
-        standing: Arc<Standing>,
+        broker_status: Arc<BrokerStatus>,
     ) -> (MetadataWatch, watch::Receiver<Arc<MetadataImage>>) {
         let (offered, images) = watch::channel(Arc::default());
-        let watch =
-            MetadataWatch { controllers, standing, image: MetadataImage::default(), offered, snapshot: Vec::new() };
+        let watch = MetadataWatch {
+            controllers,
+            broker_status,
+            image: MetadataImage::default(),
+            offered,
+            snapshot: Vec::new(),
+        };
         (watch, images)
     }
 
@@ -122,8 +127,8 @@ impl MetadataWatch {
     async fn open(&self, address: &str) -> Result<Streaming<MetadataUpdate>, AttemptError> {
         let channel = self.controllers.connect(Purpose::Watch, address).await?;
         let request = WatchMetadataRequest {
-            cluster_id: self.standing.cluster_id().as_deref().unwrap_or_default().to_owned(),
-            broker_id: self.standing.node_id.0,
+            cluster_id: self.broker_status.cluster_id().as_deref().unwrap_or_default().to_owned(),
+            broker_id: self.broker_status.node_id.0,
             from_version: self.image.version,
         };
         let mut rpc = Rpc::new(channel).max_decoding_message_size(MAX_UPDATE_BYTES);

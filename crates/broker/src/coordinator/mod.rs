@@ -3,12 +3,11 @@
 //!
 //! A request steps its shard at once, under the shard's lock, on the thread it came in on. Besides that there is one task
 //! for all timers, one for each shard that is being loaded, one for each shard with uncommitted records, and one for each
-//! request to another broker. Idle partitions cost nothing. `shell` starts these tasks; in a simulation [`stepped`] takes
+//! request to another broker. Idle partitions cost nothing. `shell` starts these tasks; in a simulation `stepped` takes
 //! their place.
 //!
 //! Reading order: [`CoordinatorService`], [`TransactionService`], [`ShareStateService`], `runtime`, `shard_driver`, `loader`.
 
-mod asker;
 mod batches;
 mod coordinator_log;
 mod incident_log;
@@ -17,12 +16,13 @@ mod markers;
 mod moves;
 mod overview;
 mod pruning;
+mod request_context;
 mod runtime;
 mod service;
 mod shard_driver;
 mod share_state;
 mod shell;
-pub mod stepped;
+pub(crate) mod stepped;
 #[cfg(test)]
 mod tests;
 mod timer;
@@ -34,12 +34,12 @@ use raftsman_coordinator::runtime::Machine;
 use raftsman_coordinator::share_state::ShareState;
 use raftsman_coordinator::transactions::Transactions;
 
-pub use asker::Asker;
 use coordinator_log::CoordinatorLog;
 pub use loader::is_readable;
 pub use markers::MarkerWriter;
 pub use overview::CommittedOffset;
 pub use raftsman_coordinator::CoordinatorMetrics;
+pub use request_context::RequestContext;
 pub use service::{CoordinatorService, TopicCreator};
 pub use share_state::ShareStateService;
 pub(crate) use share_state::is_temporary;

@@ -5,7 +5,7 @@ use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::Str;
 use raftsman_types::{Offset, TopicId};
 
-use super::{Asker, CoordinatorService};
+use super::{CoordinatorService, RequestContext};
 
 /// An offset that a group has committed.
 #[derive(Debug, Clone)]
@@ -46,10 +46,14 @@ impl CoordinatorService {
     /// The number of groups that this broker coordinates, by type and state. Waits until the last
     /// changes of groups are committed.
     pub async fn count_groups(&self) -> BTreeMap<(Str, Str), usize> {
-        let asker = Asker::this_broker();
+        let request_context = RequestContext::this_broker();
         // All shards are asked before the first answer is waited for.
-        let asked: Vec<_> =
-            self.runtime.drivers().into_iter().map(|driver| driver.ask(&asker, &Request::ListGroups)).collect();
+        let asked: Vec<_> = self
+            .runtime
+            .drivers()
+            .into_iter()
+            .map(|driver| driver.ask(&request_context, &Request::ListGroups))
+            .collect();
         let mut counts = BTreeMap::new();
         for answer in asked {
             let answer = match answer {

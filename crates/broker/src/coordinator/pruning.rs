@@ -15,7 +15,7 @@ use raftsman_types::{ErrorCode, Offset};
 use super::incident_log::Line;
 use super::runtime::Runtime;
 use super::shard_driver::ShardDriver;
-use super::{Asker, SHARE_STATE_TOPIC};
+use super::{RequestContext, SHARE_STATE_TOPIC};
 
 /// The pause between two rounds.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -75,7 +75,7 @@ async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Optio
     let timeout = runtime.answer_timeout();
     let writes = stream::iter(keys).map(|key| async move {
         let request = Request { key, action: Action::Rewrite };
-        runtime.ask(driver, &Asker::this_broker(), &request, Some(timeout)).await?.map(drop)
+        runtime.ask(driver, &RequestContext::this_broker(), &request, Some(timeout)).await?.map(drop)
     });
     writes.buffer_unordered(WRITES_MAX).try_collect::<()>().await?;
     // Without any state, nothing above has waited for the last tombstones.

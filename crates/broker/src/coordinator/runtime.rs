@@ -19,7 +19,7 @@ use super::incident_log::{IncidentLog, Line};
 use super::shard_driver::{ShardDriver, ShardReply};
 use super::shell::Shell;
 use super::timer::Timer;
-use super::{Asker, CoordinatorLog, moves};
+use super::{CoordinatorLog, RequestContext, moves};
 
 /// How many partitions are loaded at a time.
 const LOADS_AT_A_TIME: usize = 2;
@@ -197,14 +197,14 @@ impl<M: Machine> Runtime<M> {
     pub async fn ask(
         &self,
         driver: &Arc<ShardDriver<M>>,
-        asker: &Asker,
+        request_context: &RequestContext,
         request: &M::Request,
         timeout: Option<Duration>,
     ) -> ShardReply<M> {
         if let Some(proof) = self.log.proof_of_leadership(driver.at) {
             proof.await;
         }
-        match driver.ask(asker, request) {
+        match driver.ask(request_context, request) {
             Ok(answer) => answer,
             Err(receiver) => self.received(timeout, receiver).await,
         }

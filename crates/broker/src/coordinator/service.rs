@@ -16,7 +16,7 @@ use tokio::sync::{Mutex, oneshot};
 use super::runtime::{CallSender, Runtime, RuntimeConfig};
 use super::shard_driver::{ShardDriver, ShardReply};
 use super::shell::Shell;
-use super::{Asker, CoordinatorLog, ShareStateService, Verification, timer};
+use super::{CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
 use crate::config::BrokerConfig;
 
 /// Creates topics. Returns the reason if some of them do not exist then.
@@ -96,10 +96,10 @@ impl CoordinatorService {
 
     /// Asks the coordinator of the request's group. A leader that may have been replaced first
     /// confirms its leadership, so that it does not answer with old offsets and members.
-    pub async fn ask(&self, asker: &Asker, request: &Request) -> Reply {
+    pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;
-        self.answered(asker, request, self.put(asker, request, None)).await
+        self.answered(request_context, request, self.put(request_context, request, None)).await
     }
 
     /// Starts a [`Verification`]. Call it before asking the transaction's coordinator whether the
@@ -114,9 +114,14 @@ impl CoordinatorService {
 
     /// As [`ask`](Self::ask), for a request that writes in a transaction. `verification` was begun before the transaction's
     /// coordinator was asked.
-    pub async fn ask_verified(&self, asker: &Asker, request: &Request, verification: &Verification) -> Reply {
+    pub async fn ask_verified(
+        &self,
+        request_context: &RequestContext,
+        request: &Request,
+        verification: &Verification,
+    ) -> Reply {
         self.prove_leadership(request).await;
-        self.answered(asker, request, self.put(asker, request, Some(verification))).await
+        self.answered(request_context, request, self.put(request_context, request, Some(verification))).await
     }
 
     /// Waits a limited time if the request's group is about to be served here. A classic heartbeat
@@ -137,7 +142,7 @@ impl CoordinatorService {
 
     async fn answered(
         &self,
-        asker: &Asker,
+        request_context: &RequestContext,
         request: &Request,
         answer: Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>>,
     ) -> Reply {
@@ -145,13 +150,13 @@ impl CoordinatorService {
             Ok(answer) => answer,
             Err(receiver) => self.runtime.received(self.timeout(request), receiver).await,
         };
-        answer.unwrap_or_else(|error| request.refusal(asker.version, error))
+        answer.unwrap_or_else(|error| request.refusal(request_context.version, error))
     }
 
     /// Passes a request to its shard. Returns the answer, or a receiver if the answer comes later.
     pub(super) fn put(
         &self,
-        asker: &Asker,
+        request_context: &RequestContext,
         request: &Request,
         verification: Option<&Verification>,
     ) -> Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>> {
@@ -159,17 +164,17 @@ impl CoordinatorService {
             return Ok(Err(error));
         }
         match self.driver_of(request) {
-            Ok(driver) => driver.ask_verified(asker, request, verification),
+            Ok(driver) => driver.ask_verified(request_context, request, verification),
             Err(error) => Ok(Err(error)),
         }
     }
 
     /// All groups that this broker coordinates, and the error if some of them are not loaded yet.
-    pub async fn list_groups(&self, asker: &Asker) -> (Vec<ListedGroup>, ErrorCode) {
+    pub async fn list_groups(&self, request_context: &RequestContext) -> (Vec<ListedGroup>, ErrorCode) {
         self.runtime.wait_for_all_shards().await;
         let (mut groups, mut error) = (Vec::new(), ErrorCode::None);
         for driver in self.runtime.drivers() {
-            let answer = match driver.ask(asker, &Request::ListGroups) {
+            let answer = match driver.ask(request_context, &Request::ListGroups) {
                 Ok(answer) => answer,
                 Err(receiver) => self.runtime.received(self.timeout(&Request::ListGroups), receiver).await,
             };

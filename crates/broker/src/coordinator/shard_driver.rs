@@ -14,7 +14,7 @@ use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, ProducerId, TopicId, TopicIdPartition, Uuid};
 use tokio::sync::oneshot;
 
-use super::Asker;
+use super::RequestContext;
 use super::batches::{self, Unwritable};
 use super::incident_log::Line;
 use super::runtime::Runtime;
@@ -98,17 +98,17 @@ impl<M: Machine> ShardDriver<M> {
     /// Passes a request to the shard. Returns the answer, or a receiver if the answer comes later.
     pub fn ask(
         self: &Arc<Self>,
-        asker: &Asker,
+        request_context: &RequestContext,
         request: &M::Request,
     ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
-        self.ask_verified(asker, request, None)
+        self.ask_verified(request_context, request, None)
     }
 
     /// As [`ask`](Self::ask), for a request that writes in a transaction. `verification` was begun before the transaction's
     /// coordinator was asked.
     pub fn ask_verified(
         self: &Arc<Self>,
-        asker: &Asker,
+        request_context: &RequestContext,
         request: &M::Request,
         verification: Option<&Verification>,
     ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
@@ -127,9 +127,9 @@ impl<M: Machine> ShardDriver<M> {
         let id = RequestId(inner.next_request);
         let origin = Origin {
             request: id,
-            version: asker.version,
-            client_id: asker.client_id.clone(),
-            client_host: asker.client_host.clone(),
+            version: request_context.version,
+            client_id: request_context.client_id.clone(),
+            client_host: request_context.client_host.clone(),
         };
         let (sender, mut receiver) = oneshot::channel();
         inner.waiting.insert(id, sender);

@@ -12,7 +12,7 @@ use tokio::sync::Mutex;
 
 use super::runtime::{Runtime, RuntimeConfig, leader_of};
 use super::shell::Shell;
-use super::{Asker, pruning, timer};
+use super::{RequestContext, pruning, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Peers, ask_share_state};
 
@@ -53,11 +53,11 @@ impl ShareStateService {
     }
 
     /// Asks the coordinator of a state, if it is this broker.
-    pub async fn ask_here(&self, asker: &Asker, request: &Request) -> Reply {
+    pub async fn ask_here(&self, request_context: &RequestContext, request: &Request) -> Reply {
         let name = request.key.name();
         self.runtime.wait_for_shard(&name).await;
         let driver = self.runtime.driver_of(&name)?;
-        self.runtime.ask(&driver, asker, request, Some(self.runtime.answer_timeout())).await?
+        self.runtime.ask(&driver, request_context, request, Some(self.runtime.answer_timeout())).await?
     }
 
     /// Asks the coordinator of a state, on whichever broker. Waits up to `patience` for one that is
@@ -68,7 +68,7 @@ impl ShareStateService {
             let mut images = self.peers.images();
             let image = images.borrow_and_update().clone();
             let answer = match leader_of::<ShareState>(&image, &request.key.name()) {
-                Some(leader) if leader == self.own_id => self.ask_here(&Asker::this_broker(), request).await,
+                Some(leader) if leader == self.own_id => self.ask_here(&RequestContext::this_broker(), request).await,
                 Some(leader) => ask_share_state(&self.peers, leader, request).await,
                 None => Err(ErrorCode::CoordinatorNotAvailable),
             };

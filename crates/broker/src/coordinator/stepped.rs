@@ -26,8 +26,8 @@ use super::runtime::{LATE, Runtime, RuntimeConfig, UNANSWERED};
 use super::shard_driver::{ShardDriver, ShardReply, Uncommitted};
 pub use super::share_state::is_temporary;
 use super::shell::{OpenCall, Shell};
-use super::{Asker, CoordinatorService, Verification};
-use raftsman_replica::stepped::{CommitState, CommitWait, SteppedReplicas};
+use super::{CoordinatorService, RequestContext, Verification};
+use raftsman_replica::sim::{CommitState, CommitWait, SteppedReplicas};
 use raftsman_replica::{Clock, ProofOfLeadership, TransactionMarker};
 
 /// The group coordinator of a simulated broker.
@@ -120,13 +120,13 @@ impl SteppedGroups {
     /// Puts a request to the coordinator, with a verification if it writes in a transaction.
     pub fn ask(
         &mut self,
-        asker: &Asker,
+        request_context: &RequestContext,
         request: groups::Request,
         verification: Option<&Verification>,
     ) -> PendingRequest<Groups> {
         let service = self.service();
-        let (timeout, answer) = (service.timeout(&request), service.put(asker, &request, verification));
-        self.question(asker, request, groups::Request::refusal, answer, timeout)
+        let (timeout, answer) = (service.timeout(&request), service.put(request_context, &request, verification));
+        self.question(request_context, request, groups::Request::refusal, answer, timeout)
     }
 
     /// Appends the marker that ends a producer's transaction in a partition of `__consumer_offsets`. Returns its commit.
@@ -162,14 +162,18 @@ impl SteppedTransactions {
     }
 
     /// Puts a request about one transactional id to the coordinator, as in [`TransactionService::ask`](super::TransactionService::ask).
-    pub fn ask(&mut self, asker: &Asker, request: transactions::Request) -> PendingRequest<transactions::Transactions> {
+    pub fn ask(
+        &mut self,
+        request_context: &RequestContext,
+        request: transactions::Request,
+    ) -> PendingRequest<transactions::Transactions> {
         let id = request.transactional_id().ok_or(ErrorCode::InvalidRequest);
         let answer = match id.and_then(|id| self.runtime.driver_of(id)) {
-            Ok(driver) => driver.ask(asker, &request),
+            Ok(driver) => driver.ask(request_context, &request),
             Err(error) => Ok(Err(error)),
         };
         let timeout = Some(self.runtime.answer_timeout());
-        self.question(asker, request, |request, _, error| request.refusal(error), answer, timeout)
+        self.question(request_context, request, |request, _, error| request.refusal(error), answer, timeout)
     }
 }
 
@@ -185,13 +189,17 @@ impl SteppedShareStates {
     }
 
     /// Puts a request to the coordinator, as in [`ShareStateService::ask_here`](super::ShareStateService::ask_here).
-    pub fn ask(&mut self, asker: &Asker, request: share_state::Request) -> PendingRequest<share_state::ShareState> {
+    pub fn ask(
+        &mut self,
+        request_context: &RequestContext,
+        request: share_state::Request,
+    ) -> PendingRequest<share_state::ShareState> {
         let answer = match self.runtime.driver_of(&request.key.name()) {
-            Ok(driver) => driver.ask(asker, &request),
+            Ok(driver) => driver.ask(request_context, &request),
             Err(error) => Ok(Err(error)),
         };
         let timeout = Some(self.runtime.answer_timeout());
-        self.question(asker, request, |_, _, error| Err(error), answer, timeout)
+        self.question(request_context, request, |_, _, error| Err(error), answer, timeout)
     }
 }
 
@@ -221,7 +229,7 @@ impl<M: Machine> SteppedCoordinator<M> {
 
     fn question(
         &mut self,
-        asker: &Asker,
+        request_context: &RequestContext,
         request: M::Request,
         refusal: fn(&M::Request, i16, ErrorCode) -> M::Reply,
         answer: Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>>,
@@ -229,7 +237,7 @@ impl<M: Machine> SteppedCoordinator<M> {
     ) -> PendingRequest<M> {
         self.collect();
         let gives_up_at = timeout.map(|timeout| self.runtime.now().monotonic + timeout);
-        PendingRequest { request, version: asker.version, refusal, answer: answer.map(Some), gives_up_at }
+        PendingRequest { request, version: request_context.version, refusal, answer: answer.map(Some), gives_up_at }
     }
 
     /// Takes the calls that shards have made.

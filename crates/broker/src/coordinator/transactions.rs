@@ -15,7 +15,7 @@ use tokio::sync::Mutex;
 
 use super::runtime::{CallSender, Runtime, RuntimeConfig, leader_of};
 use super::shell::Shell;
-use super::{Asker, CoordinatorService, MarkerWriter, timer};
+use super::{CoordinatorService, MarkerWriter, RequestContext, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Batches, Marker, Peers};
 
@@ -103,11 +103,11 @@ impl TransactionService {
 
     /// Asks the coordinator of a transactional id, if it is this broker. One that was just elected is waited for: clients would
     /// pause for longer.
-    pub async fn ask(&self, asker: &Asker, request: &Request) -> Reply {
+    pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         let Some(id) = request.transactional_id() else { return request.refusal(ErrorCode::InvalidRequest) };
         self.runtime.wait_for_shard(id).await;
         let answer = match self.runtime.driver_of(id) {
-            Ok(driver) => self.runtime.ask(&driver, asker, request, Some(ANSWER_TIMEOUT)).await,
+            Ok(driver) => self.runtime.ask(&driver, request_context, request, Some(ANSWER_TIMEOUT)).await,
             Err(error) => Err(error),
         };
         answer.unwrap_or_else(|error| request.refusal(error))
@@ -138,7 +138,7 @@ impl TransactionService {
                     return refused(asked, ErrorCode::UnknownTopicOrPartition);
                 }
                 let request = Request::AddPartitions(asked.clone());
-                match self.ask(&Asker::this_broker(), &request).await {
+                match self.ask(&RequestContext::this_broker(), &request).await {
                     Reply::AddPartitions(outcomes) => outcomes,
                     other => {
                         tracing::error!("a coordinator answered AddPartitions with {other:?}");
@@ -155,12 +155,16 @@ impl TransactionService {
     ///
     /// # Errors
     /// Some of them are not loaded yet.
-    pub async fn list(&self, asker: &Asker, filter: &Filter) -> Result<Vec<ListedTransaction>, ErrorCode> {
+    pub async fn list(
+        &self,
+        request_context: &RequestContext,
+        filter: &Filter,
+    ) -> Result<Vec<ListedTransaction>, ErrorCode> {
         let mut transactions = Vec::new();
         let request = Request::List(filter.clone());
         self.runtime.wait_for_all_shards().await;
         for driver in self.runtime.drivers() {
-            match self.runtime.ask(&driver, asker, &request, Some(ANSWER_TIMEOUT)).await {
+            match self.runtime.ask(&driver, request_context, &request, Some(ANSWER_TIMEOUT)).await {
                 Ok(Reply::List(listed)) => transactions.extend(listed?),
                 // It moved away meanwhile: its new coordinator lists it.
                 Err(ErrorCode::NotCoordinator) => {}

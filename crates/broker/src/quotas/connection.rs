@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use raftsman_net::{BROKER_CLIENT_PREFIX, Close};
+use raftsman_net::{BROKER_CLIENT_PREFIX, CloseReason};
 use raftsman_types::Caller;
 
 use super::caller::CallerQuotas;
@@ -26,7 +26,7 @@ impl ConnectionQuotas {
     ///
     /// # Errors
     /// The client only calls itself a broker, with which it got past the quota of its address.
-    pub fn of(&mut self, caller: &Caller) -> Result<CallerQuotas, Close> {
+    pub fn of(&mut self, caller: &Caller) -> Result<CallerQuotas, CloseReason> {
         let Some(generation) = self.node.metadata.quota_generation() else { return Ok(CallerQuotas::default()) };
         if let Some((known, same, quotas)) = &self.last
             && *known == generation
@@ -38,7 +38,7 @@ impl ConnectionQuotas {
         let claim = caller.client_id.as_deref().filter(|id| self.may_be_broker && id.starts_with(BROKER_CLIENT_PREFIX));
         let is_broker = claim.is_some_and(|id| is_of_broker(&image, id));
         if claim.is_some() && !is_broker && !self.has_claimed && self.is_over_rate(caller) {
-            return Err(Close::because("its address exceeds connection_creation_rate"));
+            return Err(CloseReason::because("its address exceeds connection_creation_rate"));
         }
         self.has_claimed |= claim.is_some();
         let quotas = match claim {

@@ -81,7 +81,7 @@ impl Follower {
     /// Reads once from the leader, or waits until there is a reason to.
     async fn step(&mut self, asked: u64) -> Result<(), Unavailable> {
         let service = self.service.clone();
-        if !service.0.standing.is_admitted() {
+        if !service.0.broker_status.is_admitted() {
             return Err(Unavailable::NotJoined);
         }
         let locate = |image: &MetadataImage| locate(image, &service.0.config);

@@ -30,7 +30,7 @@ use tokio::sync::{Semaphore, watch};
 pub use rest::RestRequest;
 pub(crate) use topic::{SERVES_SCHEMAS, new_topic, protector};
 
-use crate::cluster::{ControllerClient, MetadataCache, Standing};
+use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
 use crate::quotas::ClientQuotas;
 
@@ -70,7 +70,7 @@ pub struct SchemaService(Arc<Shared>);
 
 struct Shared {
     config: Arc<BrokerConfig>,
-    standing: Arc<Standing>,
+    broker_status: Arc<BrokerStatus>,
     metadata: MetadataCache,
     replicas: ReplicaManager,
     controller: ControllerClient,
@@ -108,7 +108,7 @@ impl SchemaService {
         let threads = |count| Arc::new(Semaphore::new(count));
         SchemaService(Arc::new(Shared {
             config: config.clone(),
-            standing: controller.standing().clone(),
+            broker_status: controller.broker_status().clone(),
             metadata: metadata.clone(),
             replicas: replicas.clone(),
             controller: controller.clone(),

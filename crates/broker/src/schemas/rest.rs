@@ -146,7 +146,7 @@ impl SchemaService {
     }
 
     pub(super) async fn parse(&self, threads: &Arc<Semaphore>, rest: &RestRequest) -> Result<Request, Response> {
-        let cluster_id = self.0.standing.cluster_id().unwrap_or_default();
+        let cluster_id = self.0.broker_status.cluster_id().unwrap_or_default();
         let parse = move |RestRequest { method, path, query, body, extended }: &RestRequest| {
             Request::parse(method, path, query, body, &cluster_id).map(|it| it.with_extended_fields(*extended))
         };

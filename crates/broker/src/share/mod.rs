@@ -12,11 +12,10 @@ mod connection;
 mod dead_letters;
 mod driver;
 mod metrics;
-mod reading;
+pub(crate) mod reading;
 mod session_partitions;
-mod sessions;
+pub(crate) mod sessions;
 mod settings;
-pub mod stepped;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -37,9 +36,9 @@ pub use dead_letters::DeadLetterTopics;
 pub(crate) use driver::Driver;
 use driver::Shared;
 pub use metrics::AcknowledgedRecords;
+pub(crate) use reading::AcquiredBatches;
 #[cfg(test)]
 pub(crate) use reading::BYTES_READ;
-pub(crate) use reading::Portion;
 pub(crate) use session_partitions::SessionPartitions;
 pub(crate) use sessions::{FINAL, FIRST};
 use sessions::{Member, Sessions};

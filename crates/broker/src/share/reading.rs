@@ -26,7 +26,7 @@ thread_local! {
 
 /// Records that a member has acquired.
 #[derive(Debug, Default)]
-pub(crate) struct Portion {
+pub(crate) struct AcquiredBatches {
     /// Whole batches with these records, and perhaps others.
     pub records: Vec<Bytes>,
     pub acquired: Vec<Acquired>,
@@ -34,7 +34,7 @@ pub(crate) struct Portion {
     pub is_answer_full: bool,
 }
 
-impl Portion {
+impl AcquiredBatches {
     pub fn bytes(&self) -> usize {
         self.records.iter().map(Bytes::len).sum()
     }
@@ -140,7 +140,7 @@ impl Driver {
         wish: AcquireRequest<'_>,
         (max_bytes, at_least_one): (usize, bool),
         news: DataWaker,
-    ) -> Result<(Portion, Option<Duration>), ErrorCode> {
+    ) -> Result<(AcquiredBatches, Option<Duration>), ErrorCode> {
         let _turn = self.fetching.lock().await;
         self.watch(wish.member, news, terms.limits);
         for _ in 0..TRIES {
@@ -150,7 +150,7 @@ impl Driver {
                 (machine.next_offset(&terms.limits), offsets, machine.next_deadline().map(|until| until.since(now)))
             };
             let (from, offsets, until_a_lock_expires) = self.change(plan).0;
-            let Some(from) = from else { return Ok((Portion::default(), until_a_lock_expires)) };
+            let Some(from) = from else { return Ok((AcquiredBatches::default(), until_a_lock_expires)) };
             let mut reading = Reading::new(from, offsets, max_bytes, at_least_one);
             self.read(terms, &mut reading).await?;
             if self.is_lost() {
@@ -163,15 +163,15 @@ impl Driver {
             let is_answer_full = reading.stop == Some(Stop::Full);
             if !acquired.is_empty() {
                 let records = with_any(reading.batches, &acquired);
-                return Ok((Portion { records, acquired, is_answer_full }, Some(Duration::ZERO)));
+                return Ok((AcquiredBatches { records, acquired, is_answer_full }, Some(Duration::ZERO)));
             }
             if reading.found.is_empty() && from >= reading.log_start {
                 let look_again =
                     if reading.stop == Some(Stop::End) { until_a_lock_expires } else { Some(Duration::ZERO) };
-                return Ok((Portion { is_answer_full, ..Portion::default() }, look_again));
+                return Ok((AcquiredBatches { is_answer_full, ..AcquiredBatches::default() }, look_again));
             }
         }
-        Ok((Portion::default(), Some(Duration::ZERO)))
+        Ok((AcquiredBatches::default(), Some(Duration::ZERO)))
     }
 
     async fn read(&self, terms: &ShareGroupSettings, reading: &mut Reading) -> Result<(), ErrorCode> {

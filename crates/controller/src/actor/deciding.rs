@@ -7,7 +7,7 @@ use rand::Rng;
 
 use super::pipeline::{Origin, Parked};
 use super::{Actor, Audit, Effect, InFlight, Phase, ProposalId};
-use crate::decide::{self, BrokerReference, Outcome, Reply, Request, RequestError, Situation};
+use crate::decide::{self, BrokerReference, DecisionContext, Outcome, Reply, Request, RequestError};
 
 impl<R: Rng> Actor<R> {
     /// Decides requests and proposes entries as far as possible.
@@ -84,7 +84,7 @@ impl<R: Rng> Actor<R> {
             }
             _ => None,
         };
-        let situation = Situation {
+        let context = DecisionContext {
             settings: &self.config.settings,
             authorizer: &self.config.authorizer,
             image: self.pipeline.image(),
@@ -96,12 +96,11 @@ impl<R: Rng> Actor<R> {
             is_offline: &|broker, directory| self.sessions.is_offline(broker, directory),
             mutations: quota.as_ref().map(|quota| quota.balance(now)),
         };
-        let fault = match contain("a decision of the controller", || decide::decide(&situation, request, &mut self.rng))
-        {
-            Ok(outcome) => match outcome.check(situation.image) {
+        let fault = match contain("a decision of the controller", || decide::decide(&context, request, &mut self.rng)) {
+            Ok(outcome) => match outcome.check(context.image) {
                 Ok(()) => {
                     if let Some(quota) = quota {
-                        quota.spend(now, outcome.mutations(situation.image) as f64);
+                        quota.spend(now, outcome.mutations(context.image) as f64);
                     }
                     return outcome;
                 }

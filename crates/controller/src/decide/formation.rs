@@ -6,7 +6,7 @@ use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, features}
 use raftsman_settings::node;
 use raftsman_types::BrokerId;
 
-use super::context::{ClusterSettings, Controllers, Decision, Draft, Situation};
+use super::context::{ClusterSettings, Controllers, Decision, DecisionContext, Draft};
 
 /// The record that a controller writes before it decides anything.
 pub fn activate(controller: BrokerId) -> Vec<MetadataRecord> {
@@ -46,8 +46,8 @@ pub fn form_cluster(
     records
 }
 
-pub(super) fn register_controllers(situation: &Situation<'_>) -> Decision<()> {
-    let mut draft = Draft::new(situation.image);
-    situation.controllers.registrations(situation.image).into_iter().for_each(|record| draft.push(record));
+pub(super) fn register_controllers(context: &DecisionContext<'_>) -> Decision<()> {
+    let mut draft = Draft::new(context.image);
+    context.controllers.registrations(context.image).into_iter().for_each(|record| draft.push(record));
     draft.finish(())
 }

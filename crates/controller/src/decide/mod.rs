@@ -22,7 +22,9 @@ pub use admin::{Forwarded, KafkaRequest, KafkaResponse};
 pub use brokers::directories::{AssignDirectories, DirectoryAssignment};
 pub use brokers::producer_ids::ProducerIdBlock;
 pub use brokers::registration::{RegisterBroker, Registered};
-pub use context::{BrokerReference, ClusterSettings, Controllers, Liveness, RequestError, Situation, TokenSettings};
+pub use context::{
+    BrokerReference, ClusterSettings, Controllers, DecisionContext, Liveness, RequestError, TokenSettings,
+};
 pub use formation::{activate, form_cluster};
 pub use outcome::Outcome;
 pub use partitions::alter_partition::{AlterPartition, PartitionIsr, PartitionIsrResult};
@@ -39,35 +41,33 @@ use brokers::{directories, fencing, producer_ids, registration};
 use partitions::{alter_partition, balance, deleted, rebalance, remote_logs};
 
 /// Decides a request. Nothing changes yet; the outcome says what to write.
-pub fn decide(situation: &Situation<'_>, request: &Request, rng: &mut impl Rng) -> Outcome {
+pub fn decide(context: &DecisionContext<'_>, request: &Request, rng: &mut impl Rng) -> Outcome {
     let done = |decided| Outcome::of(decided, Reply::Done);
     match request {
         Request::RegisterBroker(request) => {
-            Outcome::of(registration::register(situation, request), Reply::RegisterBroker)
+            Outcome::of(registration::register(context, request), Reply::RegisterBroker)
         }
-        Request::UnfenceBroker(broker) => done(fencing::unfence(situation, *broker)),
-        Request::FenceBroker(broker) => done(fencing::fence(situation, *broker)),
-        Request::FenceStalled(broker) => done(fencing::fence_stalled(situation, *broker)),
-        Request::ControlledShutdown(broker) => done(fencing::controlled_shutdown(situation, *broker)),
+        Request::UnfenceBroker(broker) => done(fencing::unfence(context, *broker)),
+        Request::FenceBroker(broker) => done(fencing::fence(context, *broker)),
+        Request::FenceStalled(broker) => done(fencing::fence_stalled(context, *broker)),
+        Request::ControlledShutdown(broker) => done(fencing::controlled_shutdown(context, *broker)),
         Request::DirectoriesOffline { broker, directories } => {
-            done(directories::offline(situation, *broker, directories))
+            done(directories::offline(context, *broker, directories))
         }
-        Request::AssignDirectories(request) => done(directories::assign(situation, request)),
+        Request::AssignDirectories(request) => done(directories::assign(context, request)),
         Request::AlterPartition(request) => {
-            Outcome::of(alter_partition::alter_partition(situation, request), Reply::AlterPartition)
+            Outcome::of(alter_partition::alter_partition(context, request), Reply::AlterPartition)
         }
-        Request::AlterRemoteLogs(request) => {
-            Outcome::of(remote_logs::alter(situation, request), Reply::AlterRemoteLogs)
-        }
-        Request::ReportRemovals(report) => done(deleted::report_removals(situation, report)),
-        Request::ExpireDeletedTopics => done(Ok(deleted::expire_topics(situation))),
+        Request::AlterRemoteLogs(request) => Outcome::of(remote_logs::alter(context, request), Reply::AlterRemoteLogs),
+        Request::ReportRemovals(report) => done(deleted::report_removals(context, report)),
+        Request::ExpireDeletedTopics => done(Ok(deleted::expire_topics(context))),
         Request::AllocateProducerIds(sender) => {
-            Outcome::of(producer_ids::allocate(situation, *sender, rng), Reply::AllocateProducerIds)
+            Outcome::of(producer_ids::allocate(context, *sender, rng), Reply::AllocateProducerIds)
         }
-        Request::RegisterControllers => done(Ok(formation::register_controllers(situation))),
-        Request::RemoveExpiredTokens => done(Ok(admin::remove_expired_tokens(situation))),
-        Request::RebalanceLeaders => done(Ok(rebalance::rebalance(situation))),
-        Request::Balance(proposed) => done(Ok(balance::balance(situation, proposed))),
-        Request::Forwarded(request) => Outcome::of(admin::decide(situation, request, rng), Reply::Forwarded),
+        Request::RegisterControllers => done(Ok(formation::register_controllers(context))),
+        Request::RemoveExpiredTokens => done(Ok(admin::remove_expired_tokens(context))),
+        Request::RebalanceLeaders => done(Ok(rebalance::rebalance(context))),
+        Request::Balance(proposed) => done(Ok(balance::balance(context, proposed))),
+        Request::Forwarded(request) => Outcome::of(admin::decide(context, request, rng), Reply::Forwarded),
     }
 }

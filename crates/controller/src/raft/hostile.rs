@@ -9,9 +9,9 @@ use prost::Message;
 use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord};
 use raftsman_rpc::{metadata, raft as pb};
 
+use super::kv::{MetaStore, Visit, Write, crc32c, seal_chunks};
 use super::storage::log_store::{log_key, read_entries};
 use super::storage::snapshot_file;
-use super::store::{MetaStore, Visit, Write, crc32c, seal_chunks};
 use super::types::convert::{
     append_from_pb, append_reply_from_pb, entry_to_pb, member_from_pb, snapshot_meta_from_pb, vote_reply_from_pb,
     vote_request_from_pb,

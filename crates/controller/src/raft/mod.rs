@@ -1,18 +1,18 @@
 //! The quorum: one log of metadata entries that the controllers agree on. No other module uses
 //! openraft and sled.
 //!
-//! Each module uses only those before it: `types`, `store` (keys and values on the disk), `storage`
+//! Each module uses only those before it: `types`, `kv` (keys and values on the disk), `storage`
 //! (log, snapshots and state machine), `network` (messages to other controllers), `quorum` (the
 //! running Raft), `membership` (who belongs to it), `service` (messages from other controllers).
 
 #[cfg(feature = "fuzzing")]
 pub(crate) mod hostile;
+mod kv;
 mod membership;
 mod network;
 mod quorum;
 mod service;
 mod storage;
-mod store;
 mod types;
 
 pub(crate) use network::peers::{Dial, dial};

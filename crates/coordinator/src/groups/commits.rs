@@ -18,38 +18,38 @@ use super::consumer::{Committer, consumer_group};
 use super::offsets::{Keep, Outcome, decide_commit, pending_offsets_of, refused_commit};
 use super::serve::{has_epochs, only_stores_offsets};
 use super::streams::streams_group;
-use super::{Groups, Reply, State, Turn};
+use super::{EventContext, Groups, Reply, State};
 use crate::runtime::{Origin, TransactionalProducer, may_write_tags};
 
 /// The first version in which a member that commits to an unknown group is told so (KIP-848).
 const GROUP_ID_NOT_FOUND_FROM: i16 = 9;
 
 impl Groups {
-    pub(super) fn commit(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &OffsetCommitRequest) {
+    pub(super) fn commit(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &OffsetCommitRequest) {
         let generation_id = request.generation_id_or_member_epoch;
         let allowed = match self.classic.get_mut(&request.group_id) {
             Some(group) => {
                 let allowed = group.check_commit(generation_id, &request.member_id, request.group_instance_id.as_ref());
                 if matches!(allowed, Ok(()) | Err(ErrorCode::RebalanceInProgress)) {
                     // A member that commits is alive.
-                    group.touch(turn, &request.member_id);
+                    group.touch(ctx, &request.member_id);
                 }
                 allowed
             }
-            None if generation_id < 0 || has_epochs(turn.state, &request.group_id) => Ok(()),
-            None if only_stores_offsets(turn.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
+            None if generation_id < 0 || has_epochs(ctx.state, &request.group_id) => Ok(()),
+            None if only_stores_offsets(ctx.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
             None if origin.version >= GROUP_ID_NOT_FOUND_FROM => Err(ErrorCode::GroupIdNotFound),
             None => Err(ErrorCode::IllegalGeneration),
         };
-        let decided = allowed.and_then(|()| self.decide_checked_commit(turn, request, origin.version, false));
+        let decided = allowed.and_then(|()| self.decide_checked_commit(ctx, request, origin.version, false));
         let reply = match decided {
             Ok(Outcome { records, reply }) => {
-                turn.write(records);
+                ctx.write(records);
                 reply
             }
             Err(error) => refused_commit(request, error),
         };
-        turn.reply(origin.request, Reply::OffsetCommit(reply));
+        ctx.reply(origin.request, Reply::OffsetCommit(reply));
     }
 
     /// Decides a TxnOffsetCommit. Member id and generation fence zombies, if the client sends them
@@ -57,7 +57,7 @@ impl Groups {
     /// and do not renew a session.
     pub(super) fn commit_in_transaction(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         producer: TransactionalProducer,
         request: &OffsetCommitRequest,
@@ -66,26 +66,26 @@ impl Groups {
         let instance_id = request.group_instance_id.as_ref();
         let allowed = match self.classic.get(&request.group_id) {
             Some(group) => group.check_commit_in_transaction(generation_id, &request.member_id, instance_id),
-            None if generation_id < 0 || has_epochs(turn.state, &request.group_id) => Ok(()),
-            None if only_stores_offsets(turn.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
+            None if generation_id < 0 || has_epochs(ctx.state, &request.group_id) => Ok(()),
+            None if only_stores_offsets(ctx.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
             None => Err(ErrorCode::IllegalGeneration),
         };
-        let decided = allowed.and_then(|()| self.decide_checked_commit(turn, request, i16::MAX, true));
+        let decided = allowed.and_then(|()| self.decide_checked_commit(ctx, request, i16::MAX, true));
         let reply = match decided {
             Ok(Outcome { records, reply }) => {
-                turn.write_in_transaction(producer, records);
+                ctx.write_in_transaction(producer, records);
                 reply
             }
             Err(error) => refused_commit(request, error),
         };
-        turn.reply(origin.request, Reply::OffsetCommit(reply));
+        ctx.reply(origin.request, Reply::OffsetCommit(reply));
     }
 
     /// Decides a commit. The sender is checked here for groups with epochs; classic groups have
     /// checked it before.
     fn decide_checked_commit(
         &self,
-        turn: &Turn<'_>,
+        ctx: &EventContext<'_>,
         request: &OffsetCommitRequest,
         version: i16,
         is_transactional: bool,
@@ -93,22 +93,21 @@ impl Groups {
         let (member_id, epoch) = (&request.member_id, request.generation_id_or_member_epoch);
         let instance_id = request.group_instance_id.as_ref();
         let committer = Committer { member_id, epoch, instance_id, is_transactional, version };
-        let (config, now) = (turn.config, turn.now.wall);
+        let (config, now) = (ctx.config, ctx.now.wall);
         let decide = |check: &dyn Fn(&OffsetCommitRequestTopic, i32) -> Result<Keep, ErrorCode>| {
             decide_commit(config, now, request, may_write_tags(&self.image), check)
         };
-        let stored = |topic: &OffsetCommitRequestTopic, partition| {
-            stored_offset(turn.state, &request.group_id, topic, partition)
-        };
+        let stored =
+            |topic: &OffsetCommitRequestTopic, partition| stored_offset(ctx.state, &request.group_id, topic, partition);
         let outdated = |topic: &OffsetCommitRequestTopic, partition: i32, error: ErrorCode| {
             if is_transactional {
                 return Err(error);
             }
-            let mut pending = pending_offsets_of(turn.stored, &request.group_id);
+            let mut pending = pending_offsets_of(ctx.stored, &request.group_id);
             let is_pending = pending.any(|(_, name, index, _)| *name == topic.name && index == partition);
             Ok(if is_pending || stored(topic, partition).is_some() { Keep::Nothing } else { Keep::Start })
         };
-        if let Some(group) = consumer_group(turn.state, &request.group_id) {
+        if let Some(group) = consumer_group(ctx.state, &request.group_id) {
             let (behind, sender) = (group.check_commit(committer)?, group.member(member_id));
             let deleted = sender.map(|member| self.deleted_topics.held_by(member, &self.image));
             let deleted = deleted.unwrap_or_default();
@@ -124,7 +123,7 @@ impl Groups {
                     .map(|()| Keep::Offset),
             }));
         }
-        if let Some(group) = streams_group(turn.state, &request.group_id) {
+        if let Some(group) = streams_group(ctx.state, &request.group_id) {
             let behind = group.check_commit(committer)?;
             let sender = group.member(member_id);
             let inputs = sender.map(|member| self.deleted_topics.outdated_inputs(group, member)).unwrap_or_default();

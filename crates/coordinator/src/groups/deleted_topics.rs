@@ -9,7 +9,7 @@ use super::offsets::decide_delete_topics;
 use super::state::consumer;
 use super::state::streams::{self, OUTDATED, StreamsGroup, inputs};
 use super::streams::decide_outdated_tasks;
-use super::{Subject, Timer, Turn};
+use super::{EventContext, Subject, Timer};
 use crate::ClientPattern;
 use crate::runtime::DeletedTopic;
 
@@ -35,34 +35,34 @@ impl DeletedTopics {
         self.writing.clear();
     }
 
-    pub fn note(&mut self, turn: &mut Turn<'_>, topics: &[DeletedTopic]) {
+    pub fn note(&mut self, ctx: &mut EventContext<'_>, topics: &[DeletedTopic]) {
         self.recent.extend(topics.iter().cloned());
         self.recent.drain(..self.recent.len().saturating_sub(RECENT_MAX));
-        self.write(turn, topics.to_vec(), &|_| true);
+        self.write(ctx, topics.to_vec(), &|_| true);
     }
 
-    pub fn retry(&mut self, turn: &mut Turn<'_>, group_id: &Str) {
+    pub fn retry(&mut self, ctx: &mut EventContext<'_>, group_id: &Str) {
         let topics = self.unwritten.remove(group_id).unwrap_or_default();
-        self.write(turn, topics, &|id| id == group_id);
+        self.write(ctx, topics, &|id| id == group_id);
     }
 
-    fn write(&mut self, turn: &mut Turn<'_>, topics: Vec<DeletedTopic>, is_meant: &dyn Fn(&Str) -> bool) {
-        let mut records = decide_delete_topics(turn.stored, &topics, is_meant);
-        records.extend(decide_outdated_tasks(turn.state, &topics, is_meant));
-        records.into_iter().for_each(|record| turn.write_remembered(record));
+    fn write(&mut self, ctx: &mut EventContext<'_>, topics: Vec<DeletedTopic>, is_meant: &dyn Fn(&Str) -> bool) {
+        let mut records = decide_delete_topics(ctx.stored, &topics, is_meant);
+        records.extend(decide_outdated_tasks(ctx.state, &topics, is_meant));
+        records.into_iter().for_each(|record| ctx.write_remembered(record));
         self.writing = topics;
     }
 
     /// Schedules a retry if the records that the log has refused were about deleted topics. Returns
     /// whether they were.
-    pub fn retry_later(&mut self, turn: &mut Turn<'_>, subject: &Subject) -> bool {
+    pub fn retry_later(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> bool {
         if self.writing.is_empty() {
             return false;
         }
         let (Subject::Members(group_id) | Subject::Offsets(group_id)) = subject;
         let topics = self.unwritten.entry(group_id.clone()).or_default();
         if topics.is_empty() {
-            turn.deadlines.set(turn.now.monotonic + RETRY, group_id, Timer::DeletedTopics);
+            ctx.deadlines.set(ctx.now.monotonic + RETRY, group_id, Timer::DeletedTopics);
         }
         // A streams group is refused with both subjects.
         if !topics.ends_with(&self.writing) {

@@ -6,7 +6,7 @@ use raftsman_types::WallTime;
 
 use super::classic::{Group, GroupState};
 use super::offsets::{Retention, decide_expiry, pending_offsets};
-use super::{Groups, Record, StoredGroup, Timer, Turn, consumer, streams};
+use super::{EventContext, Groups, Record, StoredGroup, Timer, consumer, streams};
 use crate::Incident;
 
 /// About how many tombstones one pass writes. The next pass writes the rest.
@@ -16,28 +16,34 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// Schedules the next pass: soon and from the group `unfinished`, or after the interval and from
 /// the first group.
-pub(super) fn schedule(turn: &mut Turn<'_>, unfinished: Option<Str>) {
-    let after = if unfinished.is_some() { PAUSE } else { turn.config.offsets_retention_check_interval.max(PAUSE) };
-    turn.deadlines.set(turn.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
+pub(super) fn schedule(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
+    let after = if unfinished.is_some() { PAUSE } else { ctx.config.offsets_retention_check_interval.max(PAUSE) };
+    ctx.deadlines.set(ctx.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
 }
 
 impl Groups {
-    pub(super) fn expire_offsets(&self, turn: &mut Turn<'_>, first: &Str) {
+    pub(super) fn expire_offsets(&self, ctx: &mut EventContext<'_>, first: &Str) {
         let mut pending: BTreeMap<&Str, BTreeSet<(&Str, i32)>> = BTreeMap::new();
-        for (group_id, topic, partition, _) in pending_offsets(turn.stored) {
+        for (group_id, topic, partition, _) in pending_offsets(ctx.stored) {
             pending.entry(group_id).or_default().insert((topic, partition));
         }
         // Share groups stay until they are deleted.
-        for (group_id, stored) in turn.state.groups_from(first.clone()).filter(|(_, stored)| stored.share.is_none()) {
-            if turn.written().len() >= RECORDS_PER_PASS {
-                return schedule(turn, Some(group_id.clone()));
+        for (group_id, stored) in ctx.state.groups_from(first.clone()).filter(|(_, stored)| stored.share.is_none()) {
+            if ctx.written().len() >= RECORDS_PER_PASS {
+                return schedule(ctx, Some(group_id.clone()));
             }
-            self.expire_group(turn, group_id, stored, &pending.remove(group_id).unwrap_or_default());
+            self.expire_group(ctx, group_id, stored, &pending.remove(group_id).unwrap_or_default());
         }
-        schedule(turn, None);
+        schedule(ctx, None);
     }
 
-    fn expire_group(&self, turn: &mut Turn<'_>, group_id: &Str, stored: &StoredGroup, pending: &BTreeSet<(&Str, i32)>) {
+    fn expire_group(
+        &self,
+        ctx: &mut EventContext<'_>,
+        group_id: &Str,
+        stored: &StoredGroup,
+        pending: &BTreeSet<(&Str, i32)>,
+    ) {
         // Groups with members need the offsets of the topics that these read.
         let consumers = stored.consumer.as_ref().filter(|group| !group.is_empty());
         let streams = stored.streams.as_ref().filter(|group| !group.is_empty());
@@ -45,20 +51,20 @@ impl Groups {
         let topics = topics.or_else(|| streams.map(|group| group.input_topics()));
         let (retention, note) = match &topics {
             Some(topics) => (Retention::Subscribed(topics), Vec::new()),
-            None => match empty_since(group_id, stored, turn.now.wall) {
+            None => match empty_since(group_id, stored, ctx.now.wall) {
                 Some((since_ms, note)) => (Retention::Empty { since_ms }, note),
                 None => (retention(self.classic.get(group_id)), Vec::new()),
             },
         };
-        let expired = decide_expiry(turn.config, turn.now.wall, group_id, stored, &retention, pending);
+        let expired = decide_expiry(ctx.config, ctx.now.wall, group_id, stored, &retention, pending);
         let offsets = expired.iter().filter(|record| matches!(record, Record::Offset { .. })).count();
         if offsets > 0 {
-            turn.report(Incident::OffsetsExpired { group: group_id.clone(), offsets });
+            ctx.report(Incident::OffsetsExpired { group: group_id.clone(), offsets });
         }
         let group_stays = offsets == expired.len();
-        turn.write(expired);
+        ctx.write(expired);
         if group_stays {
-            turn.write(note);
+            ctx.write(note);
         }
     }
 }

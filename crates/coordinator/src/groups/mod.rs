@@ -70,7 +70,7 @@ pub struct Groups {
     share_initializations: HashMap<Str, MonotonicTime>,
 }
 
-type Turn<'a> = runtime::Turn<'a, Groups>;
+type EventContext<'a> = runtime::EventContext<'a, Groups>;
 /// The result of replaying the partition's log.
 type Stored = runtime::Stored<Groups>;
 
@@ -128,30 +128,30 @@ impl Machine for Groups {
     }
 
     /// Members of loaded groups start with a full session.
-    fn load(turn: &mut Turn<'_>) -> Groups {
+    fn load(ctx: &mut EventContext<'_>) -> Groups {
         let mut groups = Groups::default();
-        for (id, stored) in turn.state.groups() {
-            groups.load_group(turn, id, stored);
+        for (id, stored) in ctx.state.groups() {
+            groups.load_group(ctx, id, stored);
         }
-        expiry::schedule(turn, None);
+        expiry::schedule(ctx, None);
         groups
     }
 
-    fn step(&mut self, turn: &mut Turn<'_>, input: Input<'_, Groups>, rng: &mut dyn Rng) {
+    fn step(&mut self, ctx: &mut EventContext<'_>, input: Input<'_, Groups>, rng: &mut dyn Rng) {
         self.deleted_topics.start_turn();
         match input {
-            Input::Request(origin, request) => self.serve(turn, origin, request, rng),
-            Input::Timer(first, Timer::Expiry) => self.expire_offsets(turn, &first),
-            Input::Timer(group_id, Timer::Member(id, wait)) => self.member_timer_due(turn, &group_id, &id, wait),
-            Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(turn, &group_id),
-            Input::Timer(group_id, timer) => self.timer_due(turn, &group_id, &timer),
-            Input::TopicsDeleted(topics) => self.deleted_topics.note(turn, topics),
-            Input::TopicsChanged(image) => self.topics_changed(turn, image),
+            Input::Request(origin, request) => self.serve(ctx, origin, request, rng),
+            Input::Timer(first, Timer::Expiry) => self.expire_offsets(ctx, &first),
+            Input::Timer(group_id, Timer::Member(id, wait)) => self.member_timer_due(ctx, &group_id, &id, wait),
+            Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(ctx, &group_id),
+            Input::Timer(group_id, timer) => self.timer_due(ctx, &group_id, &timer),
+            Input::TopicsDeleted(topics) => self.deleted_topics.note(ctx, topics),
+            Input::TopicsChanged(image) => self.topics_changed(ctx, image),
             Input::CallResult(CallResult::TopicsCreated { group_id, failure }) => {
-                self.topics_created(turn, &group_id, failure)
+                self.topics_created(ctx, &group_id, failure)
             }
             Input::CallResult(CallResult::SharePartitionsInitialized(done)) => {
-                self.share_partitions_initialized(turn, done)
+                self.share_partitions_initialized(ctx, done)
             }
         }
     }
@@ -199,18 +199,18 @@ impl Machine for Groups {
 
     /// Memory is ahead of the log only for classic groups, groups that change their protocol, and
     /// deleted topics.
-    fn refused(&mut self, turn: &mut Turn<'_>, subject: &Subject) -> Vec<RequestId> {
-        if self.deleted_topics.retry_later(turn, subject) {
+    fn refused(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> Vec<RequestId> {
+        if self.deleted_topics.retry_later(ctx, subject) {
             return Vec::new();
         }
         let Subject::Members(id) = subject else { return Vec::new() };
         let mut waiting = Vec::new();
         if let Some(mut group) = self.classic.remove(id) {
-            group.cancel_timers(turn.deadlines);
+            group.cancel_timers(ctx.deadlines);
             waiting.extend(group.waiting());
         }
-        if let Some(stored) = turn.state.group(id) {
-            self.load_group(turn, id, stored);
+        if let Some(stored) = ctx.state.group(id) {
+            self.load_group(ctx, id, stored);
         }
         waiting
     }
@@ -244,53 +244,53 @@ impl Machine for Groups {
 
 impl Groups {
     /// Builds a group's in-memory state from what is stored. Members start with a full session.
-    fn load_group(&mut self, turn: &mut Turn<'_>, id: &Str, stored: &StoredGroup) {
+    fn load_group(&mut self, ctx: &mut EventContext<'_>, id: &Str, stored: &StoredGroup) {
         if let Some(group) = stored.consumer.as_ref().filter(|group| group.exists()) {
-            self.expect_members(turn, id, group);
+            self.expect_members(ctx, id, group);
         } else if let Some(group) = stored.share.as_ref().filter(|group| group.exists()) {
-            self.expect_share_members(turn, id, group);
+            self.expect_share_members(ctx, id, group);
         } else if let Some(group) = stored.streams.as_ref().filter(|group| group.exists()) {
-            self.expect_streams_members(turn, id, group);
+            self.expect_streams_members(ctx, id, group);
         } else if let Some(metadata) = &stored.metadata {
-            self.classic.entry(id.clone()).or_insert_with(|| Group::restore(id.clone(), metadata, turn));
+            self.classic.entry(id.clone()).or_insert_with(|| Group::restore(id.clone(), metadata, ctx));
         }
     }
 
     /// Takes new metadata; members learn of it with their next heartbeats. The first image after
     /// loading brings the groups' own settings, so sessions are restarted with those.
-    fn topics_changed(&mut self, turn: &mut Turn<'_>, image: &Arc<MetadataImage>) {
+    fn topics_changed(&mut self, ctx: &mut EventContext<'_>, image: &Arc<MetadataImage>) {
         self.topic_changes.note(&self.image, image);
         self.image = Arc::clone(image);
         if !std::mem::replace(&mut self.has_image, true) {
-            for (id, stored) in turn.state.groups() {
-                self.load_group(turn, id, stored);
+            for (id, stored) in ctx.state.groups() {
+                self.load_group(ctx, id, stored);
             }
         }
     }
 
-    fn member_timer_due(&mut self, turn: &mut Turn<'_>, group_id: &Str, member_id: &Str, wait: Wait) {
-        turn.judge_by([Subject::Members(group_id.clone())]);
-        self.member_timers.cancel(turn.deadlines, MemberOf(group_id, member_id), wait);
-        if streams::streams_group(turn.state, group_id).is_some() {
-            self.streams_member_late(turn, group_id, member_id, wait);
-        } else if consumer::consumer_group(turn.state, group_id).is_some() {
-            self.consumer_member_late(turn, group_id, member_id, wait);
+    fn member_timer_due(&mut self, ctx: &mut EventContext<'_>, group_id: &Str, member_id: &Str, wait: Wait) {
+        ctx.judge_by([Subject::Members(group_id.clone())]);
+        self.member_timers.cancel(ctx.deadlines, MemberOf(group_id, member_id), wait);
+        if streams::streams_group(ctx.state, group_id).is_some() {
+            self.streams_member_late(ctx, group_id, member_id, wait);
+        } else if consumer::consumer_group(ctx.state, group_id).is_some() {
+            self.consumer_member_late(ctx, group_id, member_id, wait);
         } else {
-            self.share_session_ended(turn, group_id, member_id);
+            self.share_session_ended(ctx, group_id, member_id);
         }
     }
 
-    fn timer_due(&mut self, turn: &mut Turn<'_>, group_id: &Str, timer: &Timer) {
-        turn.judge_by([Subject::Members(group_id.clone())]);
+    fn timer_due(&mut self, ctx: &mut EventContext<'_>, group_id: &Str, timer: &Timer) {
+        ctx.judge_by([Subject::Members(group_id.clone())]);
         let Some(group) = self.classic.get_mut(group_id) else { return };
         match timer {
-            Timer::Join => group.join_timer_due(turn),
-            Timer::Sync => group.sync_timer_due(turn),
-            Timer::Session(member_id) => group.session_timer_due(turn, member_id),
-            Timer::Pending(member_id) => group.pending_timer_due(turn, member_id),
+            Timer::Join => group.join_timer_due(ctx),
+            Timer::Sync => group.sync_timer_due(ctx),
+            Timer::Session(member_id) => group.session_timer_due(ctx, member_id),
+            Timer::Pending(member_id) => group.pending_timer_due(ctx, member_id),
             Timer::Member(..) | Timer::Expiry | Timer::DeletedTopics => {}
         }
-        self.forget_if_vacant(turn.state, group_id);
+        self.forget_if_vacant(ctx.state, group_id);
     }
 
     /// Whether a group of any kind has this name.

@@ -6,7 +6,7 @@ use super::classic::GroupState;
 use super::consumer::consumer_group;
 use super::share::share_group;
 use super::streams::streams_group;
-use super::{Change, Groups, Record, Request, ShareChange, State, StreamsChange, Turn};
+use super::{Change, EventContext, Groups, Record, Request, ShareChange, State, StreamsChange};
 use crate::runtime::Origin;
 use crate::{Client, Incident, RebalanceCause};
 
@@ -31,7 +31,7 @@ impl Groups {
     /// Reports the rebalance that a request has started, if any.
     pub(super) fn report_rebalance(
         &self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &Request,
         before: ClassicBefore,
@@ -45,10 +45,10 @@ impl Groups {
             }
             // An administrator's change of offsets may create a share group.
             None if matches!(request, Request::ShareGroupTopics(..)) => None,
-            None => epoch_cause(turn, origin, group_id),
+            None => epoch_cause(ctx, origin, group_id),
         };
         if let Some(cause) = cause {
-            turn.report(Incident::Rebalance { group: group_id.clone(), cause });
+            ctx.report(Incident::Rebalance { group: group_id.clone(), cause });
         }
     }
 }
@@ -74,15 +74,15 @@ fn classic_cause(origin: &Origin, request: &Request, before: ClassicBefore) -> O
 }
 
 /// The cause of the epoch that this turn starts in a consumer, share or streams group.
-fn epoch_cause(turn: &Turn<'_>, origin: &Origin, group_id: &str) -> Option<RebalanceCause> {
-    if !turn.written().iter().any(starts_epoch) || awaits_assignment(turn.state, group_id) {
+fn epoch_cause(ctx: &EventContext<'_>, origin: &Origin, group_id: &str) -> Option<RebalanceCause> {
+    if !ctx.written().iter().any(starts_epoch) || awaits_assignment(ctx.state, group_id) {
         return None;
     }
-    Some(match turn.written().iter().rev().find_map(membership) {
+    Some(match ctx.written().iter().rev().find_map(membership) {
         Some((id, false)) => RebalanceCause::Left(client(origin, id)),
-        Some((id, true)) if has_member(turn.state, group_id, id) => RebalanceCause::Changed(client(origin, id), None),
+        Some((id, true)) if has_member(ctx.state, group_id, id) => RebalanceCause::Changed(client(origin, id), None),
         Some((id, true)) => RebalanceCause::Joined(client(origin, id)),
-        None if streams_group(turn.state, group_id).is_some() => RebalanceCause::TasksChanged,
+        None if streams_group(ctx.state, group_id).is_some() => RebalanceCause::TasksChanged,
         None => RebalanceCause::TopicsChanged,
     })
 }

@@ -20,175 +20,175 @@ use super::offsets::{
 use super::share::share_group;
 use super::state::consumer::ConsumerGroup;
 use super::streams::streams_group;
-use super::{Groups, Reply, Request, State, Stored, StreamsGroup, Subject, Turn, classic, streams};
+use super::{EventContext, Groups, Reply, Request, State, Stored, StreamsGroup, Subject, classic, streams};
 use crate::runtime::Origin;
 
 impl Groups {
-    pub(super) fn serve(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &Request, rng: &mut dyn Rng) {
-        if let Err(error) = request.check(turn.config) {
-            turn.reply(origin.request, request.refusal(origin.version, error));
+    pub(super) fn serve(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &Request, rng: &mut dyn Rng) {
+        if let Err(error) = request.check(ctx.config) {
+            ctx.reply(origin.request, request.refusal(origin.version, error));
             return;
         }
         if let Some(group_id) = request.group_id() {
             if request.reads_offsets() {
-                turn.judge_by([Subject::Members(group_id.clone()), Subject::Offsets(group_id.clone())]);
+                ctx.judge_by([Subject::Members(group_id.clone()), Subject::Offsets(group_id.clone())]);
             } else {
-                turn.judge_by([Subject::Members(group_id.clone())]);
+                ctx.judge_by([Subject::Members(group_id.clone())]);
             }
         }
         let before = self.classic_before(request);
-        self.dispatch(turn, origin, request, rng);
-        self.report_rebalance(turn, origin, request, before);
+        self.dispatch(ctx, origin, request, rng);
+        self.report_rebalance(ctx, origin, request, before);
         if let Some(group_id) = request.group_id() {
-            self.forget_if_vacant(turn.state, group_id);
+            self.forget_if_vacant(ctx.state, group_id);
         }
     }
 
-    fn dispatch(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &Request, rng: &mut dyn Rng) {
-        let is_share_group = request.group_id().is_some_and(|group_id| share_group(turn.state, group_id).is_some());
-        let streams = request.group_id().and_then(|group_id| streams_group(turn.state, group_id));
+    fn dispatch(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &Request, rng: &mut dyn Rng) {
+        let is_share_group = request.group_id().is_some_and(|group_id| share_group(ctx.state, group_id).is_some());
+        let streams = request.group_id().and_then(|group_id| streams_group(ctx.state, group_id));
         match request {
             // The name is taken by a group of another kind.
             Request::JoinGroup(_) if is_share_group || streams.is_some_and(|group| !group.is_empty()) => {
-                turn.reply(origin.request, request.refusal(origin.version, ErrorCode::InconsistentGroupProtocol));
+                ctx.reply(origin.request, request.refusal(origin.version, ErrorCode::InconsistentGroupProtocol));
             }
             Request::ConsumerGroupHeartbeat(..) if is_share_group || streams.is_some() => {
-                turn.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
+                ctx.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
             }
             Request::ShareGroupHeartbeat(_) if streams.is_some() => {
-                turn.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
+                ctx.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
             }
             Request::OffsetCommit(_) | Request::TxnOffsetCommit(..) | Request::OffsetDelete(_) if is_share_group => {
-                turn.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
+                ctx.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
             }
-            Request::JoinGroup(join) => self.join(turn, origin, join, rng),
-            Request::SyncGroup(sync) => self.sync(turn, origin, sync),
-            Request::Heartbeat(heartbeat) => self.heartbeat(turn, origin, heartbeat),
-            Request::LeaveGroup(leave) => self.leave(turn, origin, leave),
-            Request::OffsetCommit(commit) => self.commit(turn, origin, commit),
-            Request::TxnOffsetCommit(producer, commit) => self.commit_in_transaction(turn, origin, *producer, commit),
-            Request::OffsetFetch(asked) => fetch_offsets(turn, origin, asked, |stored| fetch(stored.state(), asked)),
+            Request::JoinGroup(join) => self.join(ctx, origin, join, rng),
+            Request::SyncGroup(sync) => self.sync(ctx, origin, sync),
+            Request::Heartbeat(heartbeat) => self.heartbeat(ctx, origin, heartbeat),
+            Request::LeaveGroup(leave) => self.leave(ctx, origin, leave),
+            Request::OffsetCommit(commit) => self.commit(ctx, origin, commit),
+            Request::TxnOffsetCommit(producer, commit) => self.commit_in_transaction(ctx, origin, *producer, commit),
+            Request::OffsetFetch(asked) => fetch_offsets(ctx, origin, asked, |stored| fetch(stored.state(), asked)),
             Request::StableOffsetFetch(asked) => {
-                fetch_offsets(turn, origin, asked, |stored| fetch_stable(stored, asked))
+                fetch_offsets(ctx, origin, asked, |stored| fetch_stable(stored, asked))
             }
-            Request::OffsetDelete(delete) => self.delete_offsets(turn, origin, delete),
-            Request::DescribeGroup(group_id) => self.describe(turn, origin, group_id),
+            Request::OffsetDelete(delete) => self.delete_offsets(ctx, origin, delete),
+            Request::DescribeGroup(group_id) => self.describe(ctx, origin, group_id),
             Request::ConsumerGroupHeartbeat(heartbeat, caller) => {
-                self.consumer_heartbeat(turn, origin, heartbeat, caller, rng);
+                self.consumer_heartbeat(ctx, origin, heartbeat, caller, rng);
             }
-            Request::DescribeConsumerGroup(group_id) => self.describe_consumer_group(turn, origin, group_id),
-            Request::ShareGroupHeartbeat(heartbeat) => self.share_heartbeat(turn, origin, heartbeat),
-            Request::DescribeShareGroup(group_id) => self.describe_share_group(turn, origin, group_id),
+            Request::DescribeConsumerGroup(group_id) => self.describe_consumer_group(ctx, origin, group_id),
+            Request::ShareGroupHeartbeat(heartbeat) => self.share_heartbeat(ctx, origin, heartbeat),
+            Request::DescribeShareGroup(group_id) => self.describe_share_group(ctx, origin, group_id),
             Request::ShareGroupTopics(group_id, forgotten) => {
-                self.share_group_topics(turn, origin, group_id, forgotten);
+                self.share_group_topics(ctx, origin, group_id, forgotten);
             }
             Request::StreamsGroupHeartbeat(heartbeat, creator) => {
-                self.streams_heartbeat(turn, origin, heartbeat, creator);
+                self.streams_heartbeat(ctx, origin, heartbeat, creator);
             }
-            Request::DescribeStreamsGroup(group_id) => self.describe_streams_group(turn, origin, group_id),
+            Request::DescribeStreamsGroup(group_id) => self.describe_streams_group(ctx, origin, group_id),
             Request::ListGroups => {
-                turn.judge_by_all();
-                turn.reply(origin.request, Reply::ListGroups(Ok(self.list(turn.stored))));
+                ctx.judge_by_all();
+                ctx.reply(origin.request, Reply::ListGroups(Ok(self.list(ctx.stored))));
             }
-            Request::DeleteGroup(group_id) => self.delete(turn, origin, group_id),
+            Request::DeleteGroup(group_id) => self.delete(ctx, origin, group_id),
         }
     }
 
-    fn join(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &JoinGroupRequest, rng: &mut dyn Rng) {
+    fn join(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &JoinGroupRequest, rng: &mut dyn Rng) {
         let mut random = [0; 16];
         if request.member_id.is_empty() {
             rng.fill_bytes(&mut random);
         }
         let random = u128::from_be_bytes(random);
         let mut is_outdated = false;
-        if let Some(group) = consumer_group(turn.state, &request.group_id) {
+        if let Some(group) = consumer_group(ctx.state, &request.group_id) {
             if group.is_empty() && request.member_id.is_empty() {
                 let mut draft = Draft::of(&request.group_id, Some(group));
                 draft.dissolve();
-                draft.records.into_iter().for_each(|record| turn.write_remembered(record));
-            } else if self.becomes_classic_group(turn, request, group) {
+                draft.records.into_iter().for_each(|record| ctx.write_remembered(record));
+            } else if self.becomes_classic_group(ctx, request, group) {
                 is_outdated = !group.can_go_on_with(request);
             } else {
-                return self.join_consumer_group(turn, origin, request, group, random);
+                return self.join_consumer_group(ctx, origin, request, group, random);
             }
         }
-        if request.member_id.is_empty() && streams_group(turn.state, &request.group_id).is_some() {
+        if request.member_id.is_empty() && streams_group(ctx.state, &request.group_id).is_some() {
             // The streams group is empty, so a classic group takes over its name.
-            let stored = turn.state.group(&request.group_id).and_then(|stored| stored.streams.as_deref());
+            let stored = ctx.state.group(&request.group_id).and_then(|stored| stored.streams.as_deref());
             let mut draft = streams::Draft::of(&request.group_id, stored);
             draft.dissolve();
-            draft.records.into_iter().for_each(|record| turn.write_remembered(record));
+            draft.records.into_iter().for_each(|record| ctx.write_remembered(record));
         }
         if !self.classic.contains_key(&request.group_id) {
             if !request.member_id.is_empty() {
                 let reply =
                     classic::refused_join(origin.version, ErrorCode::UnknownMemberId, request.member_id.clone());
-                turn.reply(origin.request, Reply::JoinGroup(reply));
+                ctx.reply(origin.request, Reply::JoinGroup(reply));
                 return;
             }
             let id = request.group_id.detached();
-            self.classic.insert(id.clone(), Group::new(id, turn.now.wall));
+            self.classic.insert(id.clone(), Group::new(id, ctx.now.wall));
         }
         if let Some(group) = self.classic.get_mut(&request.group_id) {
-            group.join(turn, origin, request, random);
+            group.join(ctx, origin, request, random);
             if is_outdated {
-                group.rebalance(turn);
+                group.rebalance(ctx);
             }
         }
     }
 
-    fn sync(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &SyncGroupRequest) {
-        if let Some(group) = consumer_group(turn.state, &request.group_id) {
-            return self.sync_consumer_group(turn, origin, request, group);
+    fn sync(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &SyncGroupRequest) {
+        if let Some(group) = consumer_group(ctx.state, &request.group_id) {
+            return self.sync_consumer_group(ctx, origin, request, group);
         }
         match self.classic.get_mut(&request.group_id) {
-            Some(group) => group.sync(turn, origin, request),
-            None => turn.reply(origin.request, Reply::SyncGroup(classic::refused_sync(ErrorCode::UnknownMemberId))),
+            Some(group) => group.sync(ctx, origin, request),
+            None => ctx.reply(origin.request, Reply::SyncGroup(classic::refused_sync(ErrorCode::UnknownMemberId))),
         }
     }
 
-    fn heartbeat(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &HeartbeatRequest) {
-        if let Some(group) = consumer_group(turn.state, &request.group_id) {
-            let error = self.heartbeat_in_consumer_group(turn, request, group);
-            turn.reply(origin.request, Request::Heartbeat(request.clone()).refusal(origin.version, error));
+    fn heartbeat(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &HeartbeatRequest) {
+        if let Some(group) = consumer_group(ctx.state, &request.group_id) {
+            let error = self.heartbeat_in_consumer_group(ctx, request, group);
+            ctx.reply(origin.request, Request::Heartbeat(request.clone()).refusal(origin.version, error));
             return;
         }
         match self.classic.get_mut(&request.group_id) {
-            Some(group) => group.heartbeat(turn, origin, request),
+            Some(group) => group.heartbeat(ctx, origin, request),
             None => {
                 let refusal = Request::Heartbeat(request.clone()).refusal(origin.version, ErrorCode::UnknownMemberId);
-                turn.reply(origin.request, refusal);
+                ctx.reply(origin.request, refusal);
             }
         }
     }
 
-    fn leave(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &LeaveGroupRequest) {
-        if let Some(group) = consumer_group(turn.state, &request.group_id) {
-            return self.leave_consumer_group(turn, origin, request, group);
+    fn leave(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &LeaveGroupRequest) {
+        if let Some(group) = consumer_group(ctx.state, &request.group_id) {
+            return self.leave_consumer_group(ctx, origin, request, group);
         }
         let unknown = ErrorCode::UnknownMemberId;
         match self.classic.get_mut(&request.group_id) {
-            Some(group) => group.leave(turn, origin, request),
+            Some(group) => group.leave(ctx, origin, request),
             // The error is reported for each member, or at the top level in versions without a
             // member list.
             None if request.members.is_empty() => {
-                turn.reply(origin.request, Reply::LeaveGroup(classic::left(unknown, Vec::new())));
+                ctx.reply(origin.request, Reply::LeaveGroup(classic::left(unknown, Vec::new())));
             }
             None => {
                 let members = request.members.iter().map(|member| classic::answer_to(member, unknown)).collect();
-                turn.reply(origin.request, Reply::LeaveGroup(classic::left(ErrorCode::None, members)));
+                ctx.reply(origin.request, Reply::LeaveGroup(classic::left(ErrorCode::None, members)));
             }
         }
     }
 
-    fn delete_offsets(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &OffsetDeleteRequest) {
+    fn delete_offsets(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &OffsetDeleteRequest) {
         let group = self.classic.get(&request.group_id);
-        let of_consumers = consumer_group(turn.state, &request.group_id).map(ConsumerGroup::subscribed_topics);
-        let of_streams = streams_group(turn.state, &request.group_id).filter(|group| !group.is_empty());
+        let of_consumers = consumer_group(ctx.state, &request.group_id).map(ConsumerGroup::subscribed_topics);
+        let of_streams = streams_group(ctx.state, &request.group_id).filter(|group| !group.is_empty());
         let of_members = of_consumers.or(of_streams.map(StreamsGroup::input_topics));
         let allowed = match group {
             Some(group) => group.check_delete_offsets(),
-            None if only_stores_offsets(turn.stored, &request.group_id) => Ok(()),
+            None if only_stores_offsets(ctx.stored, &request.group_id) => Ok(()),
             None => Err(ErrorCode::GroupIdNotFound),
         };
         let reply = match allowed {
@@ -197,40 +197,40 @@ impl Groups {
                     group.is_some_and(|group| group.is_subscribed_to(topic))
                         || of_members.as_ref().is_some_and(|topics| topics.contains(topic))
                 };
-                let Outcome { records, reply } = decide_delete_offsets(turn.stored, request, is_subscribed);
-                turn.write(records);
+                let Outcome { records, reply } = decide_delete_offsets(ctx.stored, request, is_subscribed);
+                ctx.write(records);
                 reply
             }
             Err(error) => refused_delete(error),
         };
-        turn.reply(origin.request, Reply::OffsetDelete(reply));
+        ctx.reply(origin.request, Reply::OffsetDelete(reply));
     }
 
-    fn describe(&self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
+    fn describe(&self, ctx: &mut EventContext<'_>, origin: &Origin, group_id: &Str) {
         let described = match self.classic.get(group_id) {
             Some(group) => group.describe(),
-            None if has_epochs(turn.state, group_id) || share_group(turn.state, group_id).is_some() => {
+            None if has_epochs(ctx.state, group_id) || share_group(ctx.state, group_id).is_some() => {
                 describe_absent(group_id, origin.version, "is not a classic group")
             }
-            None if only_stores_offsets(turn.stored, group_id) => describe_stored(group_id),
+            None if only_stores_offsets(ctx.stored, group_id) => describe_stored(group_id),
             None => describe_absent(group_id, origin.version, "not found"),
         };
-        turn.reply(origin.request, Reply::DescribeGroup(Box::new(described)));
+        ctx.reply(origin.request, Reply::DescribeGroup(Box::new(described)));
     }
 
-    fn describe_consumer_group(&self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
+    fn describe_consumer_group(&self, ctx: &mut EventContext<'_>, origin: &Origin, group_id: &Str) {
         let refuse = |what: &str| {
             let message = Str::from(format!("Group {group_id} {what}."));
             refused_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
         };
-        let described = match consumer_group(turn.state, group_id) {
-            Some(group) => group.describe(group_id, turn.config, &self.image),
-            None if self.classic.contains_key(group_id) || only_stores_offsets(turn.stored, group_id) => {
+        let described = match consumer_group(ctx.state, group_id) {
+            Some(group) => group.describe(group_id, ctx.config, &self.image),
+            None if self.classic.contains_key(group_id) || only_stores_offsets(ctx.stored, group_id) => {
                 refuse("is not a consumer group")
             }
             None => refuse("not found"),
         };
-        turn.reply(origin.request, Reply::DescribeConsumerGroup(Box::new(described)));
+        ctx.reply(origin.request, Reply::DescribeConsumerGroup(Box::new(described)));
     }
 
     fn list(&self, stored: &Stored) -> Vec<ListedGroup> {
@@ -245,52 +245,50 @@ impl Groups {
         self.classic.values().map(Group::list).chain(others).collect()
     }
 
-    fn delete(&mut self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
-        let stored = turn.state.group(group_id);
+    fn delete(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, group_id: &Str) {
+        let stored = ctx.state.group(group_id);
         let group = self.classic.get_mut(group_id);
         let answer = match group {
-            None if !only_stores_offsets(turn.stored, group_id) => ErrorCode::GroupIdNotFound,
+            None if !only_stores_offsets(ctx.stored, group_id) => ErrorCode::GroupIdNotFound,
             Some(group) if group.is_in_use() => ErrorCode::NonEmptyGroup,
-            None if consumer_group(turn.state, group_id).is_some_and(|group| !group.is_empty()) => {
+            None if consumer_group(ctx.state, group_id).is_some_and(|group| !group.is_empty()) => {
                 ErrorCode::NonEmptyGroup
             }
-            None if share_group(turn.state, group_id).is_some_and(|group| !group.is_empty()) => {
-                ErrorCode::NonEmptyGroup
-            }
-            None if streams_group(turn.state, group_id).is_some_and(|group| !group.is_empty()) => {
+            None if share_group(ctx.state, group_id).is_some_and(|group| !group.is_empty()) => ErrorCode::NonEmptyGroup,
+            None if streams_group(ctx.state, group_id).is_some_and(|group| !group.is_empty()) => {
                 ErrorCode::NonEmptyGroup
             }
             group => {
-                turn.write(decide_delete_group(turn.stored, group_id));
+                ctx.write(decide_delete_group(ctx.stored, group_id));
                 // A group with a record is removed when its tombstone is in the log. One without is
                 // removed at once, together with its unused member ids.
                 if stored.is_none_or(|stored| stored.metadata.is_none())
                     && let Some(group) = group
                 {
-                    group.cancel_timers(turn.deadlines);
+                    group.cancel_timers(ctx.deadlines);
                     self.classic.remove(group_id);
                 }
                 ErrorCode::None
             }
         };
-        turn.reply(origin.request, Reply::DeleteGroup(answer));
+        ctx.reply(origin.request, Reply::DeleteGroup(answer));
     }
 }
 
 /// Answers with what `read` finds, after a check of the sender.
 fn fetch_offsets(
-    turn: &mut Turn<'_>,
+    ctx: &mut EventContext<'_>,
     origin: &Origin,
     asked: &OffsetFetchRequestGroup,
     read: impl FnOnce(&Stored) -> OffsetFetchResponseGroup,
 ) {
     let (member_id, epoch) = (asked.member_id.as_ref(), asked.member_epoch);
-    let allowed = match consumer_group(turn.state, &asked.group_id) {
+    let allowed = match consumer_group(ctx.state, &asked.group_id) {
         Some(group) => group.check_fetch(member_id, epoch),
-        None => streams_group(turn.state, &asked.group_id).map_or(Ok(()), |group| group.check_fetch(member_id, epoch)),
+        None => streams_group(ctx.state, &asked.group_id).map_or(Ok(()), |group| group.check_fetch(member_id, epoch)),
     };
-    let fetched = allowed.map_or_else(|error| refused_fetch(&asked.group_id, error), |()| read(turn.stored));
-    turn.reply(origin.request, Reply::OffsetFetch(fetched));
+    let fetched = allowed.map_or_else(|error| refused_fetch(&asked.group_id, error), |()| read(ctx.stored));
+    ctx.reply(origin.request, Reply::OffsetFetch(fetched));
 }
 
 /// Whether members of the group have epochs, and not a generation.

@@ -9,7 +9,7 @@ use raftsman_protocol::{DecodeError, EncodeError, Str};
 use raftsman_types::{ErrorCode, Uuid};
 use rand::Rng;
 
-use super::{Deadlines, Turn};
+use super::{Deadlines, EventContext};
 use crate::CoordinatorMetrics;
 
 /// The rules of one kind of coordinator. A value of the type holds what one partition needs only in
@@ -43,10 +43,10 @@ pub trait Machine: Debug + Sized + Send + 'static {
 
     /// Creates the machine for a loaded state. It may only set timers here. If a call has to be
     /// made again, a timer does that.
-    fn load(turn: &mut Turn<'_, Self>) -> Self;
+    fn load(ctx: &mut EventContext<'_, Self>) -> Self;
 
     /// Decides about one input. `rng` is used for ids.
-    fn step(&mut self, turn: &mut Turn<'_, Self>, input: Input<'_, Self>, rng: &mut dyn Rng);
+    fn step(&mut self, ctx: &mut EventContext<'_, Self>, input: Input<'_, Self>, rng: &mut dyn Rng);
 
     /// Whether a request writes no record and leaves nothing half changed in memory if it panics.
     /// The node survives a panic in such a request.
@@ -59,10 +59,14 @@ pub trait Machine: Debug + Sized + Send + 'static {
     fn replayed(&mut self, record: &Self::Record, deadlines: &mut Deadlines<Self::Timer>);
 
     /// The log has refused records about this subject that memory already relied on
-    /// ([`Turn::write_remembered`], [`Turn::call`]). Brings the memory of this subject, and of no
+    /// ([`EventContext::write_remembered`], [`EventContext::call`]). Brings the memory of this subject, and of no
     /// other, back to the state, and returns the waiting requests that it has dropped. It may only
     /// set timers.
-    fn refused(&mut self, _turn: &mut Turn<'_, Self>, _subject: &<Self::Record as Record>::Subject) -> Vec<RequestId> {
+    fn refused(
+        &mut self,
+        _ctx: &mut EventContext<'_, Self>,
+        _subject: &<Self::Record as Record>::Subject,
+    ) -> Vec<RequestId> {
         Vec::new()
     }
 
@@ -140,7 +144,7 @@ pub enum RecordError {
 /// An input of a machine.
 #[derive(Debug)]
 pub enum Input<'a, M: Machine> {
-    /// A client's request. The machine answers it with exactly one [`Turn::reply`], now or later.
+    /// A client's request. The machine answers it with exactly one [`EventContext::reply`], now or later.
     Request(&'a Origin, &'a M::Request),
     /// The timer of this name is due.
     Timer(Str, M::Timer),

@@ -12,19 +12,19 @@
 //!   drops what it has about that group or transactional id, and takes it from the state again.
 
 mod deadlines;
+mod deferred_responses;
+mod event_context;
 mod machine;
-mod parking;
 mod partition;
 mod pending;
 mod shard;
 mod stored;
-mod turn;
 mod versioned;
 
 pub use deadlines::Deadlines;
+pub use event_context::EventContext;
 pub use machine::{DeletedTopic, Input, Machine, Origin, Record, RecordError, RequestId};
 pub use partition::partition_for;
 pub use shard::{Effect, Event, Now, Shard, WriteId};
 pub use stored::{Stored, TransactionEnd, TransactionalProducer};
-pub use turn::Turn;
 pub(crate) use versioned::{may_write_tags, read_versioned, versioned};

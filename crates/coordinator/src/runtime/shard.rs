@@ -5,10 +5,10 @@ use raftsman_metadata::MetadataImage;
 use raftsman_types::{ErrorCode, MonotonicTime, ProducerId, WallTime};
 use rand::Rng;
 
-use super::parking::{Outgoing, Parking};
+use super::deferred_responses::{DeferredResponses, Outgoing};
 use super::{
-    Deadlines, DeletedTopic, Input, Machine, Origin, Record, RequestId, Stored, TransactionEnd, TransactionalProducer,
-    Turn,
+    Deadlines, DeletedTopic, EventContext, Input, Machine, Origin, Record, RequestId, Stored, TransactionEnd,
+    TransactionalProducer,
 };
 use crate::Incident;
 
@@ -83,7 +83,7 @@ pub struct Shard<M: Machine> {
     stored: Stored<M>,
     machine: M,
     deadlines: Deadlines<M::Timer>,
-    parking: Parking<M>,
+    deferred: DeferredResponses<M>,
     in_flight: Option<InFlight<M>>,
     max_record_bytes: usize,
 }
@@ -103,11 +103,11 @@ struct InFlight<M: Machine> {
 impl<M: Machine> Shard<M> {
     /// Creates a shard from records that are all committed.
     pub fn load(config: Arc<M::Config>, stored: Stored<M>, now: Now) -> Shard<M> {
-        let (parking, mut deadlines) = (Parking::default(), Deadlines::default());
-        let mut turn = Turn::new(now, &*config, &stored, &parking, &mut deadlines, usize::MAX);
-        let machine = M::load(&mut turn);
-        debug_assert!(turn.records.is_empty() && turn.outgoing.is_empty(), "loading only sets timers");
-        Shard { config, stored, machine, deadlines, parking, in_flight: None, max_record_bytes: usize::MAX }
+        let (deferred, mut deadlines) = (DeferredResponses::default(), Deadlines::default());
+        let mut ctx = EventContext::new(now, &*config, &stored, &deferred, &mut deadlines, usize::MAX);
+        let machine = M::load(&mut ctx);
+        debug_assert!(ctx.records.is_empty() && ctx.outgoing.is_empty(), "loading only sets timers");
+        Shard { config, stored, machine, deadlines, deferred, in_flight: None, max_record_bytes: usize::MAX }
     }
 
     /// Sets the size of the largest record that the topic accepts.
@@ -122,7 +122,7 @@ impl<M: Machine> Shard<M> {
 
     /// The newest write that is in the log.
     pub fn last_write(&self) -> WriteId {
-        self.parking.last_write()
+        self.deferred.last_write()
     }
 
     /// The time of the next [`Event::Tick`].
@@ -145,35 +145,41 @@ impl<M: Machine> Shard<M> {
             Event::TransactionEnded(producer, end) => return self.end_transaction(producer, end),
             Event::Appended => return self.appended(effects),
             Event::NotAppended(error) => return self.not_appended(now, error, effects),
-            Event::Committed(write) => return self.parking.committed(write, effects),
+            Event::Committed(write) => return self.deferred.committed(write, effects),
             Event::Abandoned(error) => return self.abandoned(error, effects),
         };
-        self.run(now, effects, |machine, turn| machine.step(turn, input, rng));
+        self.run(now, effects, |machine, ctx| machine.step(ctx, input, rng));
     }
 
     fn tick(&mut self, now: Now, rng: &mut dyn Rng, effects: &mut Vec<Effect<M>>) {
-        self.run(now, effects, |machine, turn| {
-            if let Some((name, timer)) = turn.deadlines.pop_due(now.monotonic) {
-                machine.step(turn, Input::Timer(name, timer), rng);
+        self.run(now, effects, |machine, ctx| {
+            if let Some((name, timer)) = ctx.deadlines.pop_due(now.monotonic) {
+                machine.step(ctx, Input::Timer(name, timer), rng);
             }
         });
     }
 
     /// Runs one turn and carries out its decisions: first the records, and when they are committed,
     /// the rest.
-    fn run(&mut self, now: Now, effects: &mut Vec<Effect<M>>, decide: impl FnOnce(&mut M, &mut Turn<'_, M>)) {
+    fn run(&mut self, now: Now, effects: &mut Vec<Effect<M>>, decide: impl FnOnce(&mut M, &mut EventContext<'_, M>)) {
         assert!(self.in_flight.is_none(), "the outcome of the last append has to be the next event");
-        let mut turn =
-            Turn::new(now, &*self.config, &self.stored, &self.parking, &mut self.deadlines, self.max_record_bytes);
-        decide(&mut self.machine, &mut turn);
-        let Turn { transaction, records, outgoing, incidents, is_ahead, .. } = turn;
+        let mut ctx = EventContext::new(
+            now,
+            &*self.config,
+            &self.stored,
+            &self.deferred,
+            &mut self.deadlines,
+            self.max_record_bytes,
+        );
+        decide(&mut self.machine, &mut ctx);
+        let EventContext { transaction, records, outgoing, incidents, is_ahead, .. } = ctx;
         if records.is_empty() {
             effects.extend(incidents.into_iter().map(Effect::Report));
-            self.parking.park(outgoing, effects);
+            self.deferred.park(outgoing, effects);
             return;
         }
         let records: Arc<[M::Record]> = records.into();
-        effects.push(Effect::Append { write: self.parking.next_write(), transaction, records: Arc::clone(&records) });
+        effects.push(Effect::Append { write: self.deferred.next_write(), transaction, records: Arc::clone(&records) });
         self.in_flight = Some(InFlight { transaction, records, outgoing, incidents, is_ahead });
     }
 
@@ -182,7 +188,7 @@ impl<M: Machine> Shard<M> {
             return;
         };
         effects.extend(incidents.into_iter().map(Effect::Report));
-        let write = self.parking.start_write();
+        let write = self.deferred.start_write();
         for record in records.iter() {
             if self.stored.replay(record, transaction.map(|producer| producer.id)) {
                 self.follow(record, write);
@@ -191,12 +197,12 @@ impl<M: Machine> Shard<M> {
         for (_, after) in &mut outgoing {
             *after = write;
         }
-        self.parking.park(outgoing, effects);
+        self.deferred.park(outgoing, effects);
     }
 
     fn end_transaction(&mut self, producer: ProducerId, end: TransactionEnd) {
         assert!(self.in_flight.is_none(), "the outcome of the last append has to be the next event");
-        let write = self.parking.start_write();
+        let write = self.deferred.start_write();
         for record in self.stored.end_transaction(producer, end) {
             self.follow(&record, write);
         }
@@ -204,7 +210,7 @@ impl<M: Machine> Shard<M> {
 
     /// Tells the parking and the machine that a record was applied to the state.
     fn follow(&mut self, record: &M::Record, write: WriteId) {
-        self.parking.touch(record, write);
+        self.deferred.touch(record, write);
         self.machine.replayed(record, &mut self.deadlines);
     }
 
@@ -212,21 +218,27 @@ impl<M: Machine> Shard<M> {
         let Some(InFlight { records, outgoing, is_ahead, .. }) = self.in_flight.take() else { return };
         let mut requests: Vec<RequestId> = outgoing.iter().filter_map(|(message, _)| message.request()).collect();
         if is_ahead {
-            let mut turn =
-                Turn::new(now, &*self.config, &self.stored, &self.parking, &mut self.deadlines, self.max_record_bytes);
+            let mut ctx = EventContext::new(
+                now,
+                &*self.config,
+                &self.stored,
+                &self.deferred,
+                &mut self.deadlines,
+                self.max_record_bytes,
+            );
             let mut seen = HashSet::new();
             for record in records.iter().filter(|record| seen.insert(record.subject())) {
-                requests.extend(self.machine.refused(&mut turn, &record.subject()));
+                requests.extend(self.machine.refused(&mut ctx, &record.subject()));
             }
-            debug_assert!(turn.records.is_empty() && turn.outgoing.is_empty(), "a refusal only sets timers");
+            debug_assert!(ctx.records.is_empty() && ctx.outgoing.is_empty(), "a refusal only sets timers");
         }
         effects.extend(requests.into_iter().map(|request| Effect::Refuse { request, error }));
     }
 
     fn abandoned(&mut self, error: ErrorCode, effects: &mut Vec<Effect<M>>) {
-        let in_flight = self.in_flight.take().into_iter().flat_map(|turn| turn.outgoing);
+        let in_flight = self.in_flight.take().into_iter().flat_map(|ctx| ctx.outgoing);
         let in_flight = in_flight.filter_map(|(message, _)| message.request());
-        let waiting = in_flight.chain(self.parking.drain()).chain(self.machine.abandon());
+        let waiting = in_flight.chain(self.deferred.drain()).chain(self.machine.abandon());
         effects.extend(waiting.map(|request| Effect::Refuse { request, error }));
         self.deadlines = Deadlines::default();
     }

@@ -133,7 +133,7 @@ pub struct ShareState {
     image: Arc<MetadataImage>,
 }
 
-type Turn<'a> = runtime::Turn<'a, ShareState>;
+type EventContext<'a> = runtime::EventContext<'a, ShareState>;
 
 /// The timer that starts a search for states of deleted topics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -167,27 +167,27 @@ impl Machine for ShareState {
         }
     }
 
-    fn load(turn: &mut Turn<'_>) -> ShareState {
-        turn.deadlines.set(turn.now.monotonic + SWEEP_AFTER, &Str::default(), Sweep);
+    fn load(ctx: &mut EventContext<'_>) -> ShareState {
+        ctx.deadlines.set(ctx.now.monotonic + SWEEP_AFTER, &Str::default(), Sweep);
         ShareState::default()
     }
 
-    fn step(&mut self, turn: &mut Turn<'_>, input: Input<'_, ShareState>, _rng: &mut dyn Rng) {
+    fn step(&mut self, ctx: &mut EventContext<'_>, input: Input<'_, ShareState>, _rng: &mut dyn Rng) {
         match input {
             Input::Request(origin, request) => {
-                turn.judge_by([request.key.clone()]);
-                let (records, reply) = decide::decide(turn.state, turn.now.wall, request);
-                turn.write(records);
-                turn.reply(origin.request, reply);
+                ctx.judge_by([request.key.clone()]);
+                let (records, reply) = decide::decide(ctx.state, ctx.now.wall, request);
+                ctx.write(records);
+                ctx.reply(origin.request, reply);
             }
             Input::TopicsDeleted(topics) => {
-                let (state, deleted) = (turn.state, topics.iter().map(|topic| topic.id).collect::<BTreeSet<Uuid>>());
-                forget(turn, deleted.into_iter().flat_map(|topic| keys_of(state, topic)));
+                let (state, deleted) = (ctx.state, topics.iter().map(|topic| topic.id).collect::<BTreeSet<Uuid>>());
+                forget(ctx, deleted.into_iter().flat_map(|topic| keys_of(state, topic)));
             }
             Input::TopicsChanged(image) => self.image = Arc::clone(image),
             Input::Timer(_, Sweep) => {
-                let all = turn.state.keys();
-                forget(turn, all.filter(|key| self.image.topic(TopicId(key.topic)).is_none()));
+                let all = ctx.state.keys();
+                forget(ctx, all.filter(|key| self.image.topic(TopicId(key.topic)).is_none()));
             }
             Input::CallResult(answer) => match answer {},
         }
@@ -212,6 +212,6 @@ fn keys_of(state: &State, topic: Uuid) -> impl Iterator<Item = &Key> {
     state.range(first..).map(|(key, _)| key).take_while(move |key| key.topic == topic)
 }
 
-fn forget<'a>(turn: &mut Turn<'_>, keys: impl Iterator<Item = &'a Key>) {
-    turn.write(keys.map(|key| Record { key: key.clone(), value: Value::Tombstone }).collect());
+fn forget<'a>(ctx: &mut EventContext<'_>, keys: impl Iterator<Item = &'a Key>) {
+    ctx.write(keys.map(|key| Record { key: key.clone(), value: Value::Tombstone }).collect());
 }

@@ -3,7 +3,7 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, MonotonicTime};
 
-use super::{Partition, Record, Request, Status, Timer, Transactions, Turn};
+use super::{EventContext, Partition, Record, Request, Status, Timer, Transactions};
 use crate::runtime::{Deadlines, Origin, RequestId, TransactionalProducer};
 
 /// How long a request waits for a transaction to end. Then its client asks again.
@@ -121,10 +121,10 @@ impl Transactions {
     }
 
     /// Sets the id's timer to the next thing to do, after a turn has decided about it.
-    pub(super) fn decided(&mut self, turn: &mut Turn<'_>, id: &Str) {
+    pub(super) fn decided(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
         if let Some(activity) = self.activities.get_mut(id) {
-            activity.looked_at = turn.now.monotonic;
-            self.set_timer(id, turn.deadlines);
+            activity.looked_at = ctx.now.monotonic;
+            self.set_timer(id, ctx.deadlines);
         }
     }
 
@@ -173,11 +173,11 @@ impl Transactions {
 
     /// Forgets the calls of a turn whose records were refused, because they were never made.
     /// Returns the requests that may have waited for them. The timer repeats calls for markers.
-    pub(super) fn forget_calls(&mut self, turn: &mut Turn<'_>, id: &Str) -> Vec<RequestId> {
+    pub(super) fn forget_calls(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
         let activity = self.activity(id);
         activity.awaits_producer_id = false;
         let held = std::mem::take(&mut activity.held);
-        self.decided(turn, id);
+        self.decided(ctx, id);
         held.into_iter().map(|held| held.origin.request).collect()
     }
 

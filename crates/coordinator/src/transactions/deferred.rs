@@ -13,7 +13,9 @@ use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, TopicId};
 
 use super::markers::is_done;
-use super::{Call, DeferredMarkers, Markers, Partition, Status, Timer, TopicIds, Transaction, Transactions, Turn};
+use super::{
+    Call, DeferredMarkers, EventContext, Markers, Partition, Status, Timer, TopicIds, Transaction, Transactions,
+};
 
 /// The backoff after a failed call or a refused record.
 pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
@@ -79,46 +81,46 @@ impl Transaction {
 }
 
 impl Transactions {
-    pub(super) fn set_image(&mut self, turn: &mut Turn<'_>, image: &Arc<MetadataImage>) {
+    pub(super) fn set_image(&mut self, ctx: &mut EventContext<'_>, image: &Arc<MetadataImage>) {
         let before = std::mem::replace(&mut self.image, Arc::clone(image));
         if before.undeleted != image.undeleted {
-            for (id, stored) in turn.state {
-                self.schedule_deferred(turn, id, stored);
+            for (id, stored) in ctx.state {
+                self.schedule_deferred(ctx, id, stored);
             }
         }
     }
 
     /// Sets the timer if some deferred markers can be written. The calls get a turn of their own,
     /// because the calls of a turn are dropped if the log refuses its records.
-    pub(super) fn schedule_deferred(&self, turn: &mut Turn<'_>, id: &Str, stored: &Transaction) {
+    pub(super) fn schedule_deferred(&self, ctx: &mut EventContext<'_>, id: &Str, stored: &Transaction) {
         if stored.deferred.iter().any(|markers| self.image.topic(markers.topic_id).is_some()) {
-            turn.deadlines.set(turn.now.monotonic, id, Timer::DeferredMarkers);
+            ctx.deadlines.set(ctx.now.monotonic, id, Timer::DeferredMarkers);
         }
     }
 
-    pub(super) fn send_deferred(&mut self, turn: &mut Turn<'_>, id: &Str) {
+    pub(super) fn send_deferred(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
         // A duplicate call could arrive during the producer's next transaction.
-        let Some(stored) = turn.state.get(id).filter(|_| !self.deferred_calls.contains_key(id)) else { return };
-        turn.judge_by([id.clone()]);
+        let Some(stored) = ctx.state.get(id).filter(|_| !self.deferred_calls.contains_key(id)) else { return };
+        ctx.judge_by([id.clone()]);
         for call in stored.deferred.iter().filter_map(|markers| markers.call(id, &self.image)) {
             *self.deferred_calls.entry(id.clone()).or_default() += 1;
-            turn.call(call);
+            ctx.call(call);
         }
     }
 
     /// Removes the markers that are committed, and resumes the requests that waited for them.
     pub(super) fn deferred_answered(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         asked: &Markers,
         outcomes: &[(Partition, ErrorCode)],
     ) {
         let id = &asked.transactional_id;
         match self.deferred_calls.remove(id) {
             Some(calls @ 2..) => drop(self.deferred_calls.insert(id.clone(), calls - 1)),
-            _ => turn.deadlines.set(turn.now.monotonic + RETRY_BACKOFF, id, Timer::DeferredMarkers),
+            _ => ctx.deadlines.set(ctx.now.monotonic + RETRY_BACKOFF, id, Timer::DeferredMarkers),
         }
-        let Some(stored) = turn.state.get(id) else { return };
+        let Some(stored) = ctx.state.get(id) else { return };
         let mut next = Transaction::clone(stored);
         for ((name, index), _) in outcomes.iter().filter(|(_, error)| is_done(*error)) {
             let topic_id = asked.topic_ids.id_or_zero(name);
@@ -128,10 +130,10 @@ impl Transactions {
         }
         next.deferred.retain(|markers| !markers.partitions.is_empty());
         if next.deferred != stored.deferred {
-            turn.judge_by([id.clone()]);
-            let mut current = Some(self.store(turn, id, next));
-            self.resume(turn, id, &mut current);
-            self.decided(turn, id);
+            ctx.judge_by([id.clone()]);
+            let mut current = Some(self.store(ctx, id, next));
+            self.resume(ctx, id, &mut current);
+            self.decided(ctx, id);
         }
     }
 }

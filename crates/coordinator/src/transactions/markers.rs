@@ -7,7 +7,7 @@ use raftsman_types::{Backoff, ErrorCode};
 use super::activity::MarkerProgress;
 use super::deferred::RETRY_BACKOFF;
 use super::serve::Current;
-use super::{Call, Markers, Partition, Status, TopicIds, Transaction, Transactions, Turn};
+use super::{Call, EventContext, Markers, Partition, Status, TopicIds, Transaction, Transactions};
 use crate::runtime::TransactionEnd;
 
 /// The delay before a failed write of markers is retried.
@@ -15,17 +15,23 @@ const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(20), max: Dura
 
 impl Transactions {
     /// Requests the markers, once the log has the transaction's outcome.
-    pub(super) fn ask_for_markers(&mut self, turn: &mut Turn<'_>, id: &Str, ending: &Transaction, end: TransactionEnd) {
-        let again_at = Some(turn.now.monotonic + BACKOFF.max);
+    pub(super) fn ask_for_markers(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        id: &Str,
+        ending: &Transaction,
+        end: TransactionEnd,
+    ) {
+        let again_at = Some(ctx.now.monotonic + BACKOFF.max);
         self.activity(id).markers =
             Some(MarkerProgress { left: None, again_at, pause: BACKOFF.initial, awaits_record: true });
-        turn.call_if_written(markers(id, ending, end, None));
+        ctx.call_if_written(markers(id, ending, end, None));
     }
 
     /// Requests the missing markers, or all of them if the progress is unknown.
     pub(super) fn ask_again(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         id: &Str,
         ending: &Transaction,
         end: TransactionEnd,
@@ -34,12 +40,12 @@ impl Transactions {
         if ending.has_deleted_topic(&self.image) {
             let mut next = ending.clone();
             next.defer_markers(&self.image);
-            self.schedule_deferred(turn, id, &next);
-            self.store(turn, id, next);
-            self.activity(id).markers = Some(MarkerProgress::lost(turn.now.monotonic + RETRY_BACKOFF));
+            self.schedule_deferred(ctx, id, &next);
+            self.store(ctx, id, next);
+            self.activity(id).markers = Some(MarkerProgress::lost(ctx.now.monotonic + RETRY_BACKOFF));
             return;
         }
-        turn.call(markers(id, ending, end, left.as_ref()));
+        ctx.call(markers(id, ending, end, left.as_ref()));
         let last_pause = self.activity(id).markers.as_ref().map(|markers| markers.pause);
         let pause = BACKOFF.after(last_pause.unwrap_or_default());
         self.activity(id).markers = Some(MarkerProgress { left, again_at: None, pause, awaits_record: false });
@@ -48,13 +54,13 @@ impl Transactions {
     /// Handles the results of a call for markers, including failures to reach a leader.
     pub(super) fn markers_answered(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         asked: Markers,
         outcomes: &[(Partition, ErrorCode)],
     ) {
         let id = asked.transactional_id;
-        turn.judge_by([id.clone()]);
-        let mut current = turn.state.get(&id).cloned();
+        ctx.judge_by([id.clone()]);
+        let mut current = ctx.state.get(&id).cloned();
         let is_asked_for = current
             .as_ref()
             .is_some_and(|stored| stored.status == Status::Ending(asked.end) && stored.producer == asked.producer);
@@ -65,24 +71,24 @@ impl Transactions {
             outcomes.iter().filter(|(_, error)| is_done(*error)).map(|(partition, _)| partition).collect();
         let left: Vec<Partition> = asked.partitions.into_iter().filter(|partition| !done.contains(partition)).collect();
         let is_over = left.is_empty();
-        let now = turn.now.monotonic;
+        let now = ctx.now.monotonic;
         let markers = self.activity(&id).markers.get_or_insert_with(|| MarkerProgress::lost(now));
         markers.again_at = Some(now + markers.pause);
         markers.left = Some(left);
         if is_over {
-            self.end(turn, &id, &mut current, asked.end);
+            self.end(ctx, &id, &mut current, asked.end);
         }
-        self.decided(turn, &id);
+        self.decided(ctx, &id);
     }
 
     /// Records that all markers are written. If the log refuses that, the timer tries again.
-    pub(super) fn end(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, end: TransactionEnd) {
+    pub(super) fn end(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, end: TransactionEnd) {
         if let Some(markers) = &mut self.activity(id).markers {
-            markers.again_at = Some(turn.now.monotonic + BACKOFF.max);
+            markers.again_at = Some(ctx.now.monotonic + BACKOFF.max);
         }
         if let Some(ending) = current.clone() {
-            self.write(turn, id, current, ending.ended(end, turn.now.wall));
-            self.resume(turn, id, current);
+            self.write(ctx, id, current, ending.ended(end, ctx.now.wall));
+            self.resume(ctx, id, current);
         }
     }
 }

@@ -56,7 +56,7 @@ pub struct Transactions {
     omits_tags: bool,
 }
 
-type Turn<'a> = runtime::Turn<'a, Transactions>;
+type EventContext<'a> = runtime::EventContext<'a, Transactions>;
 
 /// What transactions wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -88,24 +88,24 @@ impl Machine for Transactions {
         }
     }
 
-    fn load(turn: &mut Turn<'_>) -> Transactions {
-        Transactions::load(turn)
+    fn load(ctx: &mut EventContext<'_>) -> Transactions {
+        Transactions::load(ctx)
     }
 
-    fn step(&mut self, turn: &mut Turn<'_>, input: Input<'_, Transactions>, _rng: &mut dyn Rng) {
+    fn step(&mut self, ctx: &mut EventContext<'_>, input: Input<'_, Transactions>, _rng: &mut dyn Rng) {
         match input {
-            Input::Request(origin, request) => self.serve(turn, origin, request),
-            Input::Timer(id, Timer::Wake) => self.wake(turn, &id),
-            Input::Timer(first, Timer::Expiry) => self.expire(turn, &first),
-            Input::Timer(id, Timer::DeferredMarkers) => self.send_deferred(turn, &id),
-            Input::CallResult(CallResult::ProducerId(id, outcome)) => self.producer_id_answered(turn, &id, outcome),
+            Input::Request(origin, request) => self.serve(ctx, origin, request),
+            Input::Timer(id, Timer::Wake) => self.wake(ctx, &id),
+            Input::Timer(first, Timer::Expiry) => self.expire(ctx, &first),
+            Input::Timer(id, Timer::DeferredMarkers) => self.send_deferred(ctx, &id),
+            Input::CallResult(CallResult::ProducerId(id, outcome)) => self.producer_id_answered(ctx, &id, outcome),
             Input::CallResult(CallResult::Markers(asked, outcomes)) if asked.is_deferred => {
-                self.deferred_answered(turn, &asked, &outcomes);
+                self.deferred_answered(ctx, &asked, &outcomes);
             }
-            Input::CallResult(CallResult::Markers(asked, outcomes)) => self.markers_answered(turn, asked, &outcomes),
+            Input::CallResult(CallResult::Markers(asked, outcomes)) => self.markers_answered(ctx, asked, &outcomes),
             Input::TopicsChanged(image) => {
                 self.omits_tags = !may_write_tags(image) && !image.features.contains_key(TRANSACTION_VERSION);
-                self.set_image(turn, image);
+                self.set_image(ctx, image);
             }
             Input::TopicsDeleted(_) => {}
         }
@@ -119,8 +119,8 @@ impl Machine for Transactions {
         self.written(record, deadlines);
     }
 
-    fn refused(&mut self, turn: &mut Turn<'_>, id: &Str) -> Vec<RequestId> {
-        self.forget_calls(turn, id)
+    fn refused(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
+        self.forget_calls(ctx, id)
     }
 
     fn abandon(&mut self) -> Vec<RequestId> {

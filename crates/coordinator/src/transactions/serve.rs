@@ -11,7 +11,7 @@ use super::end_transaction::decide_end_transaction;
 use super::init_producer_id::decide_init_producer_id;
 use super::list::{describe, list};
 use super::record::record_bytes;
-use super::{Call, Record, Reply, Request, Status, Transaction, Transactions, Turn};
+use super::{Call, EventContext, Record, Reply, Request, Status, Transaction, Transactions};
 use crate::Incident;
 use crate::runtime::Origin;
 
@@ -28,29 +28,29 @@ struct OpenRequest<'a> {
 
 impl Transactions {
     /// Answers a request, or holds it up until it can be answered.
-    pub(super) fn serve(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &Request) {
+    pub(super) fn serve(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &Request) {
         if let Request::List(filter) = request {
-            turn.judge_by_all();
-            return turn.reply(origin.request, Reply::List(Ok(list(turn.state, filter, turn.now.wall))));
+            ctx.judge_by_all();
+            return ctx.reply(origin.request, Reply::List(Ok(list(ctx.state, filter, ctx.now.wall))));
         }
         let Some(id) = request.transactional_id().filter(|id| !id.is_empty()).map(Str::detached) else {
-            return turn.reply(origin.request, request.refusal(ErrorCode::InvalidRequest));
+            return ctx.reply(origin.request, request.refusal(ErrorCode::InvalidRequest));
         };
-        turn.judge_by([id.clone()]);
-        let mut current = turn.state.get(&id).cloned();
+        ctx.judge_by([id.clone()]);
+        let mut current = ctx.state.get(&id).cloned();
         match (request, &current) {
             (Request::Describe(_), Some(stored)) => {
                 let markers = self.activities.get(&id).and_then(|activity| activity.markers.as_ref());
                 let left = markers.and_then(|markers| markers.left.as_deref());
-                turn.reply(origin.request, Reply::Describe(Box::new(describe(&id, stored, left))));
+                ctx.reply(origin.request, Reply::Describe(Box::new(describe(&id, stored, left))));
             }
             (Request::Describe(_), None) => {
-                turn.reply(origin.request, request.refusal(ErrorCode::TransactionalIdNotFound));
+                ctx.reply(origin.request, request.refusal(ErrorCode::TransactionalIdNotFound));
             }
             _ => {
-                let asked = OpenRequest { origin, request, came_at: turn.now.monotonic };
-                self.decide(turn, &id, &mut current, asked);
-                self.decided(turn, &id);
+                let asked = OpenRequest { origin, request, came_at: ctx.now.monotonic };
+                self.decide(ctx, &id, &mut current, asked);
+                self.decided(ctx, &id);
             }
         }
     }
@@ -58,65 +58,65 @@ impl Transactions {
     /// Handles the result of a call for an unused producer id.
     pub(super) fn producer_id_answered(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         id: &Str,
         outcome: Result<ProducerId, ErrorCode>,
     ) {
-        turn.judge_by([id.clone()]);
+        ctx.judge_by([id.clone()]);
         let activity = self.activity(id);
         activity.awaits_producer_id = false;
         match outcome {
             Ok(unused) => {
                 self.unused_ids.add(unused);
-                self.resume(turn, id, &mut turn.state.get(id).cloned());
+                self.resume(ctx, id, &mut ctx.state.get(id).cloned());
             }
             Err(error) => {
                 for held in activity.held.extract_if(.., |held| held.awaits_producer_id) {
-                    turn.reply(held.origin.request, held.request.refusal(error));
+                    ctx.reply(held.origin.request, held.request.refusal(error));
                 }
             }
         }
-        self.decided(turn, id);
+        self.decided(ctx, id);
     }
 
     /// Decides the held requests, in the order in which they came.
-    pub(super) fn resume(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current) {
+    pub(super) fn resume(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current) {
         for held in std::mem::take(&mut self.activity(id).held) {
             let asked = OpenRequest { origin: &held.origin, request: &held.request, came_at: held.came_at };
-            self.decide(turn, id, current, asked);
+            self.decide(ctx, id, current, asked);
         }
     }
 
-    fn decide(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, asked: OpenRequest<'_>) {
+    fn decide(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, asked: OpenRequest<'_>) {
         let OpenRequest { origin, request, .. } = asked;
         loop {
-            match self.judge(turn, current.as_deref(), origin, request) {
-                Err(error) => turn.reply(origin.request, request.refusal(error)),
-                Ok(Decision::Reply(reply)) => turn.reply(origin.request, reply),
-                Ok(Decision::Write(next, _)) if is_too_large(turn, id, &next) => {
-                    let (partitions, limit) = (next.partitions.len(), turn.max_record_bytes);
-                    turn.report(Incident::TransactionTooLarge { id: id.clone(), partitions, limit });
-                    turn.reply(origin.request, request.refusal(ErrorCode::UnknownServerError));
+            match self.judge(ctx, current.as_deref(), origin, request) {
+                Err(error) => ctx.reply(origin.request, request.refusal(error)),
+                Ok(Decision::Reply(reply)) => ctx.reply(origin.request, reply),
+                Ok(Decision::Write(next, _)) if is_too_large(ctx, id, &next) => {
+                    let (partitions, limit) = (next.partitions.len(), ctx.max_record_bytes);
+                    ctx.report(Incident::TransactionTooLarge { id: id.clone(), partitions, limit });
+                    ctx.reply(origin.request, request.refusal(ErrorCode::UnknownServerError));
                 }
                 Ok(Decision::Write(next, reply)) => {
-                    self.write(turn, id, current, next);
-                    turn.reply(origin.request, reply);
+                    self.write(ctx, id, current, next);
+                    ctx.reply(origin.request, reply);
                 }
                 Ok(Decision::EndFirst(next)) => {
                     let (client_id, host) = (origin.client_id.clone(), origin.client_host.clone());
-                    turn.report(Incident::TransactionFenced { id: id.clone(), client_id, host });
-                    self.write(turn, id, current, next);
+                    ctx.report(Incident::TransactionFenced { id: id.clone(), client_id, host });
+                    self.write(ctx, id, current, next);
                     continue;
                 }
                 Ok(Decision::IsEarly(sender)) => {
-                    let error = self.activity(id).refuse_early_commit(sender, turn.now.monotonic);
-                    turn.reply(origin.request, request.refusal(error));
+                    let error = self.activity(id).refuse_early_commit(sender, ctx.now.monotonic);
+                    ctx.reply(origin.request, request.refusal(error));
                 }
                 Ok(Decision::AwaitEnd) => self.hold(id, asked, false),
                 Ok(Decision::AwaitProducerId) => {
                     self.hold(id, asked, true);
                     if !std::mem::replace(&mut self.activity(id).awaits_producer_id, true) {
-                        turn.call(Call::ProducerId(id.clone()));
+                        ctx.call(Call::ProducerId(id.clone()));
                     }
                 }
             }
@@ -124,10 +124,16 @@ impl Transactions {
         }
     }
 
-    fn judge(&mut self, turn: &Turn<'_>, stored: Option<&Transaction>, origin: &Origin, request: &Request) -> Decided {
-        let (now, unused) = (turn.now.wall, &mut self.unused_ids);
+    fn judge(
+        &mut self,
+        ctx: &EventContext<'_>,
+        stored: Option<&Transaction>,
+        origin: &Origin,
+        request: &Request,
+    ) -> Decided {
+        let (now, unused) = (ctx.now.wall, &mut self.unused_ids);
         match request {
-            Request::InitProducerId(request) => decide_init_producer_id(turn.config, stored, request, unused, now),
+            Request::InitProducerId(request) => decide_init_producer_id(ctx.config, stored, request, unused, now),
             Request::AddPartitions(request) => decide_add_partitions(stored, request, &self.image, now),
             Request::EndTransaction(request) => decide_end_transaction(stored, request, origin.version, unused, now),
             Request::Describe(_) | Request::List(_) => Err(ErrorCode::InvalidRequest),
@@ -141,37 +147,37 @@ impl Transactions {
     }
 
     /// Writes a transaction's next state, and starts what follows from it.
-    pub(super) fn write(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, mut next: Transaction) {
+    pub(super) fn write(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, mut next: Transaction) {
         // Deferred markers outlast the producer.
         next.deferred = current.as_ref().map(|stored| stored.deferred.clone()).unwrap_or_default();
         next.defer_markers(&self.image);
-        self.schedule_deferred(turn, id, &next);
+        self.schedule_deferred(ctx, id, &next);
         let next = match next.status {
             // There is nothing to write markers for.
-            Status::Ending(end) if next.partitions.is_empty() => next.ended(end, turn.now.wall),
+            Status::Ending(end) if next.partitions.is_empty() => next.ended(end, ctx.now.wall),
             _ => next,
         };
         match next.status {
             Status::Ongoing if current.as_ref().is_none_or(|stored| stored.status != Status::Ongoing) => {
                 let timeout = Duration::from_millis(next.timeout_ms.max(0).unsigned_abs().into());
-                self.activity(id).times_out_at = Some(turn.now.monotonic + timeout);
+                self.activity(id).times_out_at = Some(ctx.now.monotonic + timeout);
             }
-            Status::Ending(end) => self.ask_for_markers(turn, id, &next, end),
+            Status::Ending(end) => self.ask_for_markers(ctx, id, &next, end),
             _ => {}
         }
-        *current = Some(self.store(turn, id, next));
+        *current = Some(self.store(ctx, id, next));
     }
 
     /// Writes a transaction's record, and starts nothing.
-    pub(super) fn store(&self, turn: &mut Turn<'_>, id: &Str, next: Transaction) -> Arc<Transaction> {
+    pub(super) fn store(&self, ctx: &mut EventContext<'_>, id: &Str, next: Transaction) -> Arc<Transaction> {
         let next = Arc::new(next);
-        turn.write(vec![Record { id: id.clone(), value: Some(Arc::clone(&next)), omits_tags: self.omits_tags }]);
+        ctx.write(vec![Record { id: id.clone(), value: Some(Arc::clone(&next)), omits_tags: self.omits_tags }]);
         next
     }
 }
 
 /// Whether an open transaction would leave no room for the record that ends it, which is a little
 /// larger.
-fn is_too_large(turn: &Turn<'_>, id: &Str, next: &Transaction) -> bool {
-    next.status == Status::Ongoing && record_bytes(id, next) > turn.max_record_bytes
+fn is_too_large(ctx: &EventContext<'_>, id: &Str, next: &Transaction) -> bool {
+    next.status == Status::Ongoing && record_bytes(id, next) > ctx.max_record_bytes
 }

@@ -4,7 +4,7 @@ use raftsman_protocol::Str;
 use raftsman_types::ErrorCode;
 
 use super::activity::MarkerProgress;
-use super::{Record, Status, Timer, Transaction, Transactions, Turn};
+use super::{EventContext, Record, Status, Timer, Transaction, Transactions};
 use crate::Incident;
 
 /// The minimum time that clients get to find this coordinator before it aborts transactions that
@@ -19,33 +19,33 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 impl Transactions {
     /// Sets the timers for everything that is under way in a loaded state.
-    pub(super) fn load(turn: &mut Turn<'_>) -> Transactions {
+    pub(super) fn load(ctx: &mut EventContext<'_>) -> Transactions {
         let mut loaded = Transactions::default();
-        for (id, stored) in turn.state {
+        for (id, stored) in ctx.state {
             match stored.status {
                 Status::Ongoing => {
-                    loaded.activity(id).times_out_at = Some(turn.now.monotonic + time_left(stored, turn));
+                    loaded.activity(id).times_out_at = Some(ctx.now.monotonic + time_left(stored, ctx));
                 }
                 Status::Ending(_) => {
-                    loaded.activity(id).markers = Some(MarkerProgress::lost(turn.now.monotonic));
+                    loaded.activity(id).markers = Some(MarkerProgress::lost(ctx.now.monotonic));
                 }
                 Status::Empty | Status::Ended(_) => continue,
             }
-            loaded.decided(turn, id);
+            loaded.decided(ctx, id);
         }
-        schedule_expiry(turn, None);
+        schedule_expiry(ctx, None);
         loaded
     }
 
     /// Does what is due for one transactional id.
-    pub(super) fn wake(&mut self, turn: &mut Turn<'_>, id: &Str) {
-        turn.judge_by([id.clone()]);
-        let now = turn.now.monotonic;
-        let mut current = turn.state.get(id).cloned();
+    pub(super) fn wake(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
+        ctx.judge_by([id.clone()]);
+        let now = ctx.now.monotonic;
+        let mut current = ctx.state.get(id).cloned();
         let status = current.as_ref().map(|stored| stored.status);
         let activity = self.timer_came_up(id, now);
         for held in activity.take_late(now) {
-            turn.reply(held.origin.request, held.request.refusal(ErrorCode::ConcurrentTransactions));
+            ctx.reply(held.origin.request, held.request.refusal(ErrorCode::ConcurrentTransactions));
         }
         // Entries that do not fit the stored status are left over from a record that the log
         // refused.
@@ -56,7 +56,7 @@ impl Transactions {
         let left = markers.map(|markers| markers.left.clone());
         match (status, current.clone(), left) {
             (Some(Status::Ongoing), Some(open), _) if has_timed_out => {
-                turn.report(Incident::TransactionTimedOut {
+                ctx.report(Incident::TransactionTimedOut {
                     id: id.clone(),
                     producer: open.producer.id,
                     timeout_ms: open.timeout_ms,
@@ -64,51 +64,51 @@ impl Transactions {
                 });
                 self.activity(id).times_out_at = Some(now + RETRY);
                 // Its client can only abort, and then go on.
-                self.write(turn, id, &mut current, open.fenced(Some(open.producer), turn.now.wall));
-                self.resume(turn, id, &mut current);
+                self.write(ctx, id, &mut current, open.fenced(Some(open.producer), ctx.now.wall));
+                self.resume(ctx, id, &mut current);
             }
             (Some(Status::Ending(end)), _, Some(Some(left))) if left.is_empty() => {
-                self.end(turn, id, &mut current, end);
+                self.end(ctx, id, &mut current, end);
             }
-            (Some(Status::Ending(end)), Some(ending), Some(left)) => self.ask_again(turn, id, &ending, end, left),
+            (Some(Status::Ending(end)), Some(ending), Some(left)) => self.ask_again(ctx, id, &ending, end, left),
             _ => {}
         }
-        self.decided(turn, id);
+        self.decided(ctx, id);
     }
 
     /// Forgets transactional ids that have not been used for long.
-    pub(super) fn expire(&mut self, turn: &mut Turn<'_>, first: &Str) {
-        let (now, retention) = (turn.now.wall.0, turn.config.id_expiration_ms);
+    pub(super) fn expire(&mut self, ctx: &mut EventContext<'_>, first: &Str) {
+        let (now, retention) = (ctx.now.wall.0, ctx.config.id_expiration_ms);
         let is_expired = |stored: &Transaction| {
             !stored.status.is_open()
                 && now.saturating_sub(stored.updated_ms) >= retention
                 && !stored.deferred.iter().any(|markers| markers.is_needed(&self.image))
         };
-        let expired = turn
+        let expired = ctx
             .state
             .range(first.clone()..)
             .filter(|(id, stored)| is_expired(stored) && !self.activities.contains_key(*id));
         let tombstone = |id: &Str| Record { id: id.clone(), value: None, omits_tags: false };
         let records: Vec<Record> = expired.take(RECORDS_PER_PASS).map(|(id, _)| tombstone(id)).collect();
         if !records.is_empty() {
-            turn.report(Incident::TransactionalIdsExpired { ids: records.len() });
+            ctx.report(Incident::TransactionalIdsExpired { ids: records.len() });
         }
         let unfinished = records.last().filter(|_| records.len() == RECORDS_PER_PASS).map(|last| last.id.clone());
-        turn.write(records);
-        schedule_expiry(turn, unfinished);
+        ctx.write(records);
+        schedule_expiry(ctx, unfinished);
     }
 }
 
 /// Schedules the next pass: soon and from the id `unfinished`, or after the interval and from the
 /// first id.
-fn schedule_expiry(turn: &mut Turn<'_>, unfinished: Option<Str>) {
-    let after = if unfinished.is_some() { PAUSE } else { turn.config.id_expiration_check_interval.max(PAUSE) };
-    turn.deadlines.set(turn.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
+fn schedule_expiry(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
+    let after = if unfinished.is_some() { PAUSE } else { ctx.config.id_expiration_check_interval.max(PAUSE) };
+    ctx.deadlines.set(ctx.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
 }
 
 /// How long a transaction that was loaded may still be open. The last coordinator's clock may have differed.
-fn time_left(stored: &Transaction, turn: &Turn<'_>) -> Duration {
+fn time_left(stored: &Transaction, ctx: &EventContext<'_>) -> Duration {
     let timeout = i64::from(stored.timeout_ms.max(0));
-    let left = stored.started_ms.saturating_add(timeout).saturating_sub(turn.now.wall.0).clamp(0, timeout);
+    let left = stored.started_ms.saturating_add(timeout).saturating_sub(ctx.now.wall.0).clamp(0, timeout);
     Duration::from_millis(left.unsigned_abs()).max(GRACE)
 }

@@ -5,7 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use raftsman_log::dir::LogDirectory;
-use raftsman_log::fs::{FileSystem, MemoryFs};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::MemoryFs;
 
 use super::log_files::{self, Files, GOOD};
 use crate::input::Input;

@@ -107,7 +107,7 @@ messages![
     raft::InstallSnapshotRequest,
     raft::InstallSnapshotReply,
     raft::StandRequest,
-    raft::Standing,
+    raft::BrokerStatus,
     raft::LogPositionRequest,
     raft::LogPositionReply,
     raft::DescribeMemberRequest,

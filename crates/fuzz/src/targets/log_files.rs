@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use bytes::Bytes;
-use raftsman_log::fs::{FileSystem, MemoryFs, OpenMode};
+use raftsman_log::fs::{FileSystem, OpenMode};
+use raftsman_log::sim::MemoryFs;
 use raftsman_log::{Log, LogConfig, LogError, ReadError};
 use raftsman_records::{BatchBuilder, Compression, end_transaction_marker, split_batches};
 use raftsman_types::{LeaderEpoch, ProducerEpoch, ProducerId, TopicId, Uuid, WallTime};

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
-use raftsman_broker::cluster::{MetadataCache, Standing};
+use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_replica::ReplicaManager;
 use raftsman_types::WallTime;
 use serde::Serialize;
@@ -39,7 +39,7 @@ impl Feed {
     }
 
     /// Follows the metadata of this broker until it stops.
-    pub async fn follow(&self, standing: &Standing, metadata: &MetadataCache, replicas: &ReplicaManager) {
+    pub async fn follow(&self, broker_status: &BrokerStatus, metadata: &MetadataCache, replicas: &ReplicaManager) {
         let mut images = metadata.subscribe();
         let mut before = images.borrow_and_update().clone();
         let mut in_contact = replicas.is_in_contact();
@@ -52,15 +52,15 @@ impl Feed {
                     let after = images.borrow_and_update().clone();
                     // A starting node replays all metadata. Only changes after its own registration
                     // are events.
-                    let knows_present = before.broker_epoch(standing.node_id) == Some(standing.epoch());
-                    if standing.is_admitted() && knows_present {
+                    let knows_present = before.broker_epoch(broker_status.node_id) == Some(broker_status.epoch());
+                    if broker_status.is_admitted() && knows_present {
                         events(&before, &after).into_iter().for_each(|event| self.note(event));
                     }
                     before = after;
                 }
                 () = replicas.wait_for_contact(!in_contact) => {
                     in_contact = !in_contact;
-                    if standing.is_admitted() {
+                    if broker_status.is_admitted() {
                         self.note(Event::Contact { is_there: in_contact });
                     }
                 }

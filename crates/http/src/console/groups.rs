@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::extract::State;
 use raftsman_client::{ByPartition, Client, CommittedOffset, GroupListing, ListedOffset, OffsetAt};
 use raftsman_metadata::Resource;
-use raftsman_replica::Unread;
+use raftsman_replica::ConsumerLag;
 use raftsman_types::{TopicIdPartition, TopicPartition};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
@@ -38,11 +38,11 @@ pub(crate) async fn groups(State(console): State<Shared>, visitor: Visitor, quer
         details.retain(|_, group| reads(topic, group));
         listed.retain(|group| details.contains_key(&group.group_id));
     }
-    let mut unread = unread(&console, details.values().flat_map(|group| &group.committed)).await.into_iter();
+    let mut lag = consumer_lag(&console, details.values().flat_map(|group| &group.committed)).await.into_iter();
     // The answers are in the order of the requests, so each group takes its own.
-    let behind: BTreeMap<&str, Vec<Option<Unread>>> = details
+    let behind: BTreeMap<&str, Vec<Option<ConsumerLag>>> = details
         .iter()
-        .map(|(name, group)| (name.as_str(), unread.by_ref().take(group.committed.len()).collect()))
+        .map(|(name, group)| (name.as_str(), lag.by_ref().take(group.committed.len()).collect()))
         .collect();
     let groups = listed.iter().map(|group| {
         let name = group.group_id.as_str();
@@ -52,17 +52,17 @@ pub(crate) async fn groups(State(console): State<Shared>, visitor: Visitor, quer
 }
 
 /// The lags from these offsets, in the same order. `None` where a lag is unknown.
-async fn unread<'a>(
+async fn consumer_lag<'a>(
     console: &Shared,
     committed: impl Iterator<Item = (&'a TopicPartition, &'a CommittedOffset)>,
-) -> Vec<Option<Unread>> {
+) -> Vec<Option<ConsumerLag>> {
     let image = console.metadata.load();
     let position = |(at, committed): (&TopicPartition, &CommittedOffset)| {
         // The topic may have been deleted. Then there is no partition with the id zero either.
         let topic_id = image.topic_ids.get(&at.topic).copied().unwrap_or_default();
         (TopicIdPartition { topic_id, partition: at.partition }, committed.offset)
     };
-    console.replicas.unread(committed.map(position).collect()).await
+    console.replicas.consumer_lag(committed.map(position).collect()).await
 }
 
 /// Brokers pass on the assignments of a classic group without looking into them.
@@ -106,12 +106,12 @@ async fn ask_all(client: &Client, listed: &[GroupListing]) -> BTreeMap<String, G
     }
 }
 
-fn summary(listed: &GroupListing, group: Option<&Group>, unread: &[Option<Unread>]) -> Value {
+fn summary(listed: &GroupListing, group: Option<&Group>, lag: &[Option<ConsumerLag>]) -> Value {
     let topics = group.map(|group| read_by(group).map(|at| at.topic.to_string()).collect::<BTreeSet<_>>());
-    let known = || unread.iter().flatten();
+    let known = || lag.iter().flatten();
     let lag = group.map(|group| match group.kind {
         Kind::Share => group.unfinished.values().copied().fold(0, i64::saturating_add),
-        _ => known().map(|unread| unread.records).fold(0, i64::saturating_add),
+        _ => known().map(|lag| lag.records).fold(0, i64::saturating_add),
     });
     json!({
         "name": listed.group_id,
@@ -120,13 +120,13 @@ fn summary(listed: &GroupListing, group: Option<&Group>, unread: &[Option<Unread
         "members": group.map(|group| group.described.members.len()),
         "topics": topics,
         "lag": lag,
-        "age": known().filter(|unread| unread.records > 0).filter_map(age_ms).max(),
+        "age": known().filter(|lag| lag.records > 0).filter_map(age_ms).max(),
     })
 }
 
 /// How long the first unread record has waited, in milliseconds.
-fn age_ms(unread: &Unread) -> Option<u64> {
-    unread.age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX))
+fn age_ms(lag: &ConsumerLag) -> Option<u64> {
+    lag.age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX))
 }
 
 fn end(offsets: &Offsets, at: &TopicPartition) -> Option<i64> {
@@ -144,29 +144,29 @@ pub(crate) async fn group(State(console): State<Shared>, visitor: Visitor, query
         return Err(Failure::not_found(message));
     }
     let all: BTreeSet<TopicPartition> = read_by(&group).cloned().collect();
-    let (ends, unread) = tokio::join!(
+    let (ends, lag) = tokio::join!(
         visitor.client.list_offsets(all.iter().cloned(), OffsetAt::Latest),
-        unread(&console, group.committed.iter()),
+        consumer_lag(&console, group.committed.iter()),
     );
-    let unread = group.committed.keys().zip(unread).filter_map(|(at, unread)| Some((at, unread?))).collect();
-    Ok(Json(describe(&group, &unread, &ends)))
+    let lag = group.committed.keys().zip(lag).filter_map(|(at, lag)| Some((at, lag?))).collect();
+    Ok(Json(describe(&group, &lag, &ends)))
 }
 
-fn describe(group: &Group, unread: &BTreeMap<&TopicPartition, Unread>, ends: &Offsets) -> Value {
+fn describe(group: &Group, lag: &BTreeMap<&TopicPartition, ConsumerLag>, ends: &Offsets) -> Value {
     let described = &group.described;
     let readers = |at: &TopicPartition| {
         let members = described.members.iter().enumerate();
         members.filter(|(_, member)| member.assignment.contains(at)).map(|(index, _)| index).collect::<Vec<_>>()
     };
     let partitions = ends.keys().map(|at| {
-        let unread = unread.get(at);
+        let lag = lag.get(at);
         json!({
             "topic": &*at.topic,
             "partition": at.partition,
             "committed": group.committed.get(at).map(|offset| offset.offset),
             "end": end(ends, at),
-            "lag": group.unfinished.get(at).copied().or(unread.map(|unread| unread.records)),
-            "age": unread.and_then(age_ms),
+            "lag": group.unfinished.get(at).copied().or(lag.map(|lag| lag.records)),
+            "age": lag.and_then(age_ms),
             "members": readers(at),
         })
     });
@@ -221,8 +221,8 @@ mod tests {
         let group = Group { kind: Kind::Consumer, described, committed, unfinished: BTreeMap::new() };
         let listed = |offset| Ok(Some(ListedOffset { offset, timestamp_ms: None }));
         let ends: Offsets = [(first.clone(), listed(10)), (second, listed(3))].into();
-        let unread = Unread { records: 6, age: Some(Duration::from_secs(2)) };
-        let view = describe(&group, &[(&first, unread)].into(), &ends);
+        let lag = ConsumerLag { records: 6, age: Some(Duration::from_secs(2)) };
+        let view = describe(&group, &[(&first, lag)].into(), &ends);
         assert_eq!((&view["partitions"][0]["lag"], &view["partitions"][1]["lag"]), (&json!(6), &Value::Null));
         assert_eq!((&view["partitions"][1]["members"], &view["members"][0]["host"]), (&json!([0]), &json!("10.0.0.1")));
         let listing = GroupListing {
@@ -231,14 +231,14 @@ mod tests {
             state: String::new(),
             group_type: String::new(),
         };
-        let view = summary(&listing, Some(&group), &[Some(unread), None]);
+        let view = summary(&listing, Some(&group), &[Some(lag), None]);
         assert_eq!((&view["lag"], &view["age"], &view["topics"]), (&json!(6), &json!(2_000), &json!(["t"])));
 
         let group = Group { kind: Kind::Share, unfinished: [(at(0), 3)].into(), ..group };
         let listing = GroupListing { group_type: "Share".to_owned(), ..listing };
-        let view = summary(&listing, Some(&group), &[Some(unread)]);
+        let view = summary(&listing, Some(&group), &[Some(lag)]);
         assert_eq!((&view["lag"], &view["kind"]), (&json!(3), &json!("share")), "some are finished out of order");
-        let view = describe(&group, &[(&first, unread)].into(), &ends);
+        let view = describe(&group, &[(&first, lag)].into(), &ends);
         assert_eq!(view["partitions"][0]["lag"], json!(3));
     }
 }

@@ -35,7 +35,7 @@ use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use raftsman_broker::api::BrokerState;
-use raftsman_broker::cluster::{MetadataCache, Standing};
+use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_client::{ClientOptions, Security};
 use raftsman_metadata::{Authorizer, Operation, Resource};
 use raftsman_net::panics::contain_future;
@@ -78,7 +78,7 @@ pub(crate) struct Parts {
     /// `None` if visitors need no login.
     pub(crate) logins: Option<Logins>,
     replicas: ReplicaManager,
-    standing: Arc<Standing>,
+    broker_status: Arc<BrokerStatus>,
     schemas: Box<dyn schemas::Source>,
     clients: Clients,
     may_write: bool,
@@ -104,7 +104,7 @@ impl Parts {
             metadata: broker.metadata.clone(),
             authorizer: broker.config.authorizer.clone(),
             replicas: broker.replicas.clone(),
-            standing: broker.standing.clone(),
+            broker_status: broker.broker_status.clone(),
             schemas: Box::new(broker.schemas.clone()),
             clients: Clients::new(options.bootstrap, client_options),
             may_write: options.may_write,
@@ -151,7 +151,7 @@ impl Parts {
 
     /// Records the cluster's changes for the page. After a panic it goes on with the next change.
     pub(crate) async fn follow_changes(&self) {
-        let follow = || self.feed.follow(&self.standing, &self.metadata, &self.replicas);
+        let follow = || self.feed.follow(&self.broker_status, &self.metadata, &self.replicas);
         while contain_future("an event of the console", follow()).await.is_err() {
             tokio::task::yield_now().await;
         }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::cluster::{ControllerClient, MetadataCache, Standing};
+use raftsman_broker::cluster::{BrokerStatus, ControllerClient, MetadataCache};
 use raftsman_client::{ClientOptions, Security};
 use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::RealFs;
@@ -29,8 +29,9 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
     let properties =
         MetaProperties { cluster_id: Some("c".to_owned()), node_id, directory_id, has_joined: true, handover: None };
     directory.write_meta_properties(&properties).unwrap();
-    let standing = Arc::new(Standing::new(node_id, IncarnationId(Uuid([9; 16])), image.cluster_id.clone()));
-    let link = Arc::new(ControllerClient::new(Handle::current(), standing.clone(), Vec::new(), Security::Plaintext));
+    let broker_status = Arc::new(BrokerStatus::new(node_id, IncarnationId(Uuid([9; 16])), image.cluster_id.clone()));
+    let link =
+        Arc::new(ControllerClient::new(Handle::current(), broker_status.clone(), Vec::new(), Security::Plaintext));
     let short = Duration::from_millis(10);
     let options = ClientOptions { connect_timeout: short, api_timeout: short, ..ClientOptions::default() };
     Arc::new(Parts {
@@ -39,7 +40,7 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
         authorizer: Authorizer::standard(AuthorizerSettings::default()),
         logins: Some(Logins::new(node_id, Passwords::of(SaslServer::plain(&[("alice", "secret")])))),
         replicas: ReplicaManager::open(ReplicaConfig::new(node_id), vec![directory], link, Handle::current()).unwrap(),
-        standing,
+        broker_status,
         schemas: Box::new(super::schemas::sample::Sample::default()),
         clients: Clients::new(broker.to_string(), options),
         may_write,

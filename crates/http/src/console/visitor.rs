@@ -37,7 +37,7 @@ impl FromRequestParts<Shared> for Visitor {
         let caller = request.extensions.get::<Caller>().cloned().ok_or_else(unnamed)?;
         // The authorizer and the audit log of changes need the user. Otherwise all share one client.
         let user = (console.authorizer.is_configured() || console.may_write).then_some(&caller);
-        let client = console.clients.of(console_client_id(console.standing.incarnation, user))?;
+        let client = console.clients.of(console_client_id(console.broker_status.incarnation, user))?;
         let has_session = request.extensions.get::<HasSession>().is_some();
         Ok(Visitor { caller, has_session, client, console: console.clone() })
     }

@@ -20,7 +20,7 @@ pub(super) struct Groups {
 }
 
 pub(super) fn write(page: &mut Page, broker: &BrokerState, groups: &Groups) {
-    let status = broker.standing.status();
+    let status = broker.broker_status.snapshot();
     let state = match (status.stopping, status.unfenced) {
         (true, _) => 6,
         (false, true) => 3,

@@ -50,7 +50,7 @@ impl Call {
         if let Some(why) = browsers::refusal(&head, proxy.logins.is_some(), proxy.options.advertised_url.as_deref()) {
             return Err(Failure::new(403, why));
         }
-        if !proxy.standing.is_admitted() {
+        if !proxy.broker_status.is_admitted() {
             return Err(Failure::new(503, "this broker has not joined its cluster yet: try again"));
         }
         let caller = match &proxy.logins {
@@ -117,7 +117,7 @@ impl Call {
     }
 
     fn client_id(&self) -> String {
-        proxy_client_id(self.proxy.standing.incarnation, &self.caller)
+        proxy_client_id(self.proxy.broker_status.incarnation, &self.caller)
     }
 
     /// A client with connections of its own, whose requests brokers take as the caller's.

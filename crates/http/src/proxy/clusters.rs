@@ -18,7 +18,7 @@ const CONFIGS_MAX: usize = 1_000;
 
 /// The cluster's id. A path that names another one is refused.
 pub(super) fn cluster_id(call: &Call) -> Result<Arc<str>, Failure> {
-    let (id, asked) = (call.proxy.standing.cluster_id().unwrap_or_default(), call.parameter("cluster"));
+    let (id, asked) = (call.proxy.broker_status.cluster_id().unwrap_or_default(), call.parameter("cluster"));
     if !asked.is_empty() && asked != &*id {
         return Err(Failure::new(404, format!("the id of this cluster is {id}, not {asked}")));
     }

@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_broker::api::BrokerState;
-use raftsman_broker::cluster::{MetadataCache, Standing};
+use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_broker::config::BrokerConfig;
 use raftsman_broker::schemas::SchemaService;
 use raftsman_config::ProxyOptions;
@@ -42,7 +42,7 @@ pub(crate) struct Proxy {
     bootstrap: String,
     config: Arc<BrokerConfig>,
     metadata: MetadataCache,
-    standing: Arc<Standing>,
+    broker_status: Arc<BrokerStatus>,
     schemas: SchemaService,
     /// `None` if clients need no login.
     logins: Option<BasicLogins>,
@@ -58,7 +58,7 @@ impl Proxy {
             bootstrap,
             config: broker.config.clone(),
             metadata: broker.metadata.clone(),
-            standing: broker.standing.clone(),
+            broker_status: broker.broker_status.clone(),
             schemas: broker.schemas.clone(),
             logins: needs_login.then(|| BasicLogins::new(broker)),
             users: Users::default(),

@@ -216,7 +216,8 @@ mod tests {
     use std::io::ErrorKind;
 
     use super::*;
-    use crate::fs::{FileSystem, MemoryFs};
+    use crate::fs::FileSystem;
+    use crate::sim::MemoryFs;
 
     /// Deleted files are removed by name, and that can happen at any time.
     #[test]

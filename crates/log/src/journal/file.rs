@@ -13,31 +13,34 @@ pub(super) const NAME_PREFIX: &str = "raftsman-journal-";
 /// Zeros are written in pieces of this size, so that flushes get their turn on the disk.
 const ZEROS_BYTES: u64 = 256 << 10;
 
-/// One use of a file, from its start. It is the file's name: a rename empties the file in one step.
+/// Identifies one reuse of a journal file. It is part of the file name, so a rename atomically
+/// invalidates all old frames.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Lap {
+pub(super) struct Generation {
     pub(super) number: u64,
     pub(super) salt: u64,
 }
 
-impl Lap {
-    pub(super) fn new(number: u64) -> Lap {
+impl Generation {
+    pub(super) fn new(number: u64) -> Generation {
         // A frame of zeros must not be valid.
-        Lap { number, salt: RandomState::new().hash_one(number) | 1 }
+        Generation { number, salt: RandomState::new().hash_one(number) | 1 }
     }
 
-    /// The laps of a directory's files, oldest first.
-    pub(super) fn list(fs: &dyn FileSystem, directory: &Path) -> Result<Vec<Lap>, StorageError> {
+    /// The generations of a directory's files, oldest first.
+    pub(super) fn list(fs: &dyn FileSystem, directory: &Path) -> Result<Vec<Generation>, StorageError> {
         let of_name = |name: &str| {
             let (number, salt) = name.strip_prefix(NAME_PREFIX)?.split_once('-')?;
-            Some(Lap { number: number.parse().ok()?, salt: u64::from_str_radix(salt, 16).ok()? })
+            Some(Generation { number: number.parse().ok()?, salt: u64::from_str_radix(salt, 16).ok()? })
         };
         let entries = fs.list(directory).context("list", directory)?;
-        let is_its_name = |lap: &Lap, name: &str| lap.path(directory).ends_with(name);
-        let found = entries.iter().filter_map(|entry| of_name(&entry.name).filter(|lap| is_its_name(lap, &entry.name)));
-        let mut laps: Vec<Lap> = found.collect();
-        laps.sort_unstable();
-        Ok(laps)
+        let is_its_name = |generation: &Generation, name: &str| generation.path(directory).ends_with(name);
+        let found = entries
+            .iter()
+            .filter_map(|entry| of_name(&entry.name).filter(|generation| is_its_name(generation, &entry.name)));
+        let mut generations: Vec<Generation> = found.collect();
+        generations.sort_unstable();
+        Ok(generations)
     }
 
     pub(super) fn path(self, directory: &Path) -> PathBuf {
@@ -47,7 +50,7 @@ impl Lap {
 
 #[derive(Debug)]
 pub(super) struct JournalFile {
-    pub(super) lap: Lap,
+    pub(super) generation: Generation,
     pub(super) path: PathBuf,
     /// Blocks up to here exist, so writing them changes nothing else on the disk.
     pub(super) capacity: u64,
@@ -56,10 +59,14 @@ pub(super) struct JournalFile {
 
 impl JournalFile {
     /// The caller has to sync the directory.
-    pub(super) fn create(fs: &dyn FileSystem, directory: &Path, lap: Lap) -> Result<JournalFile, StorageError> {
-        let path = lap.path(directory);
+    pub(super) fn create(
+        fs: &dyn FileSystem,
+        directory: &Path,
+        generation: Generation,
+    ) -> Result<JournalFile, StorageError> {
+        let path = generation.path(directory);
         let file = fs.open(&path, OpenMode::Direct).context("create", &path)?;
-        Ok(JournalFile { lap, path, capacity: 0, file })
+        Ok(JournalFile { generation, path, capacity: 0, file })
     }
 
     /// Extends the file with zeros. After a transient error it has its old size.
@@ -83,10 +90,15 @@ impl JournalFile {
     }
 
     /// Discards all entries durably.
-    pub(super) fn reuse(&mut self, fs: &dyn FileSystem, directory: &Path, lap: Lap) -> Result<(), StorageError> {
-        let path = lap.path(directory);
+    pub(super) fn reuse(
+        &mut self,
+        fs: &dyn FileSystem,
+        directory: &Path,
+        generation: Generation,
+    ) -> Result<(), StorageError> {
+        let path = generation.path(directory);
         fs.rename(&self.path, &path).context("rename", &self.path)?;
-        (self.lap, self.path) = (lap, path);
+        (self.generation, self.path) = (generation, path);
         fs.sync_directory(directory).context("sync", directory)
     }
 }
@@ -94,8 +106,8 @@ impl JournalFile {
 /// Removes a directory's journal files durably. The older goes first, because the newer may revoke
 /// its entries.
 pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
-    for lap in Lap::list(fs, directory)? {
-        remove_if_there(fs, &lap.path(directory))?;
+    for generation in Generation::list(fs, directory)? {
+        remove_if_there(fs, &generation.path(directory))?;
         fs.sync_directory(directory).context("sync", directory)?;
     }
     Ok(())

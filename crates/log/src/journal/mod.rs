@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use raftsman_types::{Offset, TopicIdPartition};
 
-use self::file::{AlignedBuffer, JournalFile, Lap};
+use self::file::{AlignedBuffer, Generation, JournalFile};
 use self::format::{BLOCK_BYTES, Entry, encode_frame, frame_bytes};
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::FileSystem;
@@ -137,7 +137,7 @@ impl Journal {
         };
         let Some(file) = writer.file.as_ref().filter(|_| !entries.is_empty()) else { return Ok(()) };
         let frame = writer.buffer.first(frame_bytes(bytes));
-        encode_frame(file.lap.salt, &entries, frame);
+        encode_frame(file.generation.salt, &entries, frame);
         if let Err(error) = file.write_durably(frame, writer.position) {
             // The next frame has them, too, and so covers what is left of this one.
             lock(&self.queue).entries.splice(..0, entries);
@@ -228,7 +228,7 @@ impl Journal {
         // An earlier attempt may have left files, which have no entries.
         file::remove_all(fs, directory)?;
         let create = |number| -> Result<JournalFile, StorageError> {
-            let mut file = JournalFile::create(fs, directory, Lap::new(number))?;
+            let mut file = JournalFile::create(fs, directory, Generation::new(number))?;
             file.grow(bytes)?;
             Ok(file)
         };
@@ -252,8 +252,8 @@ impl Journal {
     pub fn release(&self) -> Result<(), LogError> {
         let mut other = lock(&self.other);
         let Some(other) = other.as_mut().filter(|other| !other.is_free) else { return Ok(()) };
-        let next = lock(&self.writer).file.as_ref().map_or(0, |current| current.lap.number + 1);
-        other.file.reuse(&*self.fs, &self.directory, Lap::new(next))?;
+        let next = lock(&self.writer).file.as_ref().map_or(0, |current| current.generation.number + 1);
+        other.file.reuse(&*self.fs, &self.directory, Generation::new(next))?;
         lock(&self.queue).previous.clear();
         other.is_free = true;
         if other.file.capacity < other.wanted_bytes && self.has_room_for(other.wanted_bytes)? {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use raftsman_types::{Offset, TopicIdPartition};
 
-use super::file::{Lap, NAME_PREFIX};
+use super::file::{Generation, NAME_PREFIX};
 use super::format::{Entry, decode_file, length_of};
 use crate::atomic_file::write_renamed;
 use crate::error::{IoContext, LogError, StorageError};
@@ -34,12 +34,12 @@ impl JournalContent {
     /// Reads a directory's journal; `None` if it has none.
     pub(crate) fn read(fs: &dyn FileSystem, directory: &Path) -> Result<Option<JournalContent>, LogError> {
         let mut content = JournalContent::default();
-        for lap in Lap::list(fs, directory)? {
-            let path = lap.path(directory);
+        for generation in Generation::list(fs, directory)? {
+            let path = generation.path(directory);
             let file = fs.open(&path, OpenMode::Read).context("open", &path)?;
             let mut bytes = vec![0; file.length().context("read", &path)? as usize];
             let read = read_full_at(&*file, &mut bytes, 0).context("read", &path)?;
-            let (entries, end) = decode_file(lap.salt, &Bytes::from(bytes).slice(..read)).map_err(|position| {
+            let (entries, end) = decode_file(generation.salt, &Bytes::from(bytes).slice(..read)).map_err(|position| {
                 let reason = format!(
                     "it is damaged at byte {position}, and has the last records that were flushed here. Replace the log \
                      directory by an empty one if other brokers have its replicas; otherwise remove all files named \

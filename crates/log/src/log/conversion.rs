@@ -279,7 +279,8 @@ mod tests {
 
     use super::*;
     use crate::atomic_file::write_atomically;
-    use crate::fs::{Fault, FaultPlan, FaultTarget, FileSystem, MemoryFs};
+    use crate::fs::FileSystem;
+    use crate::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
     use crate::{Log, LogConfig};
 
     /// Twelve old messages, and an aborted transaction at offsets 12 and 13.

@@ -7,7 +7,7 @@ use raftsman_types::{Caller, Principal};
 use tokio::io::AsyncReadExt;
 use tokio::time::{Instant, timeout};
 
-use crate::Close;
+use crate::CloseReason;
 use crate::dispatcher::Peer;
 use crate::limits::pending_logins::PendingLogin;
 use crate::metrics::{ListenerMetrics, OfPreviousProtocol};
@@ -119,18 +119,20 @@ impl Identity {
     ///
     /// # Errors
     /// The client may not send this frame now.
-    pub(super) fn take(&mut self, frame: Bytes) -> Result<Step, Close> {
+    pub(super) fn take(&mut self, frame: Bytes) -> Result<Step, CloseReason> {
         let step = self.authenticate(frame)?;
         let is_unconfirmed = self.provisional.as_ref().is_some_and(|auth| auth.outcome() != Some(true));
         match &step {
-            Step::Serve(frame) if is_unconfirmed && api_key(frame) != Some(ApiKey::ApiVersions) => Err(Close::because(
-                "this controller has not caught up with the quorum yet; its log says what it waits for",
-            )),
+            Step::Serve(frame) if is_unconfirmed && api_key(frame) != Some(ApiKey::ApiVersions) => {
+                Err(CloseReason::because(
+                    "this controller has not caught up with the quorum yet; its log says what it waits for",
+                ))
+            }
             _ => Ok(step),
         }
     }
 
-    fn authenticate(&mut self, frame: Bytes) -> Result<Step, Close> {
+    fn authenticate(&mut self, frame: Bytes) -> Result<Step, CloseReason> {
         if let Login::Optional(server) = &self.login {
             match api_key(&frame) {
                 Some(ApiKey::ApiVersions) => {}

@@ -19,7 +19,7 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::futures::OwnedNotified;
 use tokio::time::{Instant, Sleep};
 
-use crate::Close;
+use crate::CloseReason;
 use crate::NetworkConfig;
 use crate::connection::byte_budget::{ByteBudget, Charge};
 use crate::connection::frame_reader::{FrameError, FrameReader};
@@ -81,7 +81,7 @@ pub(crate) enum End {
     #[error("{0}")]
     Frame(#[from] FrameError),
     #[error("{0}")]
-    Close(#[from] Close),
+    CloseReason(#[from] CloseReason),
     #[error("{0}")]
     Io(#[from] io::Error),
 }
@@ -275,12 +275,12 @@ impl Connection {
                 Ok(Some(received)) => received,
                 Ok(None) => break,
                 Err(FrameError::Http2Preface) if !self.identity.is_known() => {
-                    self.end(Close::because("HTTP/2 before authentication: this listener needs SASL").into());
+                    self.end(CloseReason::because("HTTP/2 before authentication: this listener needs SASL").into());
                     return true;
                 }
                 Err(FrameError::TooLong { length, limit }) if !self.identity.is_known() => {
                     let why = format!("{length} bytes before the login exceed sasl.server.max.receive.size ({limit})");
-                    self.end(Close::because(why).into());
+                    self.end(CloseReason::because(why).into());
                     return true;
                 }
                 Err(error) => {
@@ -297,7 +297,7 @@ impl Connection {
         taken
     }
 
-    fn take_frame(&mut self, frame: Bytes, charge: Charge) -> Result<(), Close> {
+    fn take_frame(&mut self, frame: Bytes, charge: Charge) -> Result<(), CloseReason> {
         let was_known = self.identity.is_known();
         if self.admission.brokers_only && was_known && !self.is_from_broker {
             self.is_from_broker = is_from_broker(&frame);

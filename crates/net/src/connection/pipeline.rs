@@ -5,7 +5,7 @@ use std::time::Duration;
 use raftsman_protocol::Frame;
 use tokio::time::Instant;
 
-use crate::Close;
+use crate::CloseReason;
 use crate::connection::byte_budget::Charge;
 use crate::dispatcher::{Answer, Dispatched, Reply};
 
@@ -25,7 +25,7 @@ pub(crate) struct Pipeline {
 enum Slot {
     Waiting { request: Dispatched, charge: Charge },
     Running { answer: Answer, overlaps: bool, _charge: Charge },
-    Complete { reply: Result<Reply, Close> },
+    Complete { reply: Result<Reply, CloseReason> },
 }
 
 impl Pipeline {
@@ -94,7 +94,7 @@ impl Pipeline {
 
     /// The result of the oldest request, if it is complete; `None` inside is a request without a
     /// response.
-    pub(crate) fn pop_complete(&mut self) -> Option<Result<Option<Frame>, Close>> {
+    pub(crate) fn pop_complete(&mut self) -> Option<Result<Option<Frame>, CloseReason>> {
         if !matches!(self.slots.front(), Some(Slot::Complete { .. })) {
             return None;
         }

@@ -22,7 +22,7 @@ use self::dialer::DIALER;
 pub use self::http::{HttpClient, HttpError, HttpLimits};
 pub use self::login::Login;
 pub(crate) use self::provider::ProviderError;
-pub use self::provider::{Patience, Provider};
+pub use self::provider::{Provider, ProviderTimeouts};
 pub use self::tokens::TokenSource;
 use crate::handshake_threads::HandshakeThreads;
 use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};

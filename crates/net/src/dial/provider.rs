@@ -18,7 +18,7 @@ const ANSWER_BYTES_MAX: usize = 1 << 20;
 #[derive(Clone)]
 pub struct Provider {
     location: Location,
-    patience: Patience,
+    timeouts: ProviderTimeouts,
 }
 
 #[derive(Clone)]
@@ -29,7 +29,7 @@ enum Location {
 
 /// How long a provider is waited for.
 #[derive(Debug, Clone, Copy)]
-pub struct Patience {
+pub struct ProviderTimeouts {
     pub connect_timeout: Duration,
     pub read_timeout: Duration,
     /// The first pause between attempts at the node's start. Each is twice as long as the last.
@@ -58,14 +58,18 @@ impl Provider {
     ///
     /// # Errors
     /// What is wrong with the URL, which is not quoted, or with those settings.
-    pub fn new(url: &str, ssl: impl Fn(&str) -> Option<String>, patience: Patience) -> Result<Provider, String> {
+    pub fn new(
+        url: &str,
+        ssl: impl Fn(&str) -> Option<String>,
+        timeouts: ProviderTimeouts,
+    ) -> Result<Provider, String> {
         if let Some(path) = url.strip_prefix("file://").or_else(|| url.strip_prefix("file:")) {
-            return Ok(Provider { location: Location::File(path.replace("%20", " ").into()), patience });
+            return Ok(Provider { location: Location::File(path.replace("%20", " ").into()), timeouts });
         }
-        let Patience { connect_timeout, read_timeout, .. } = patience;
+        let ProviderTimeouts { connect_timeout, read_timeout, .. } = timeouts;
         let limits = HttpLimits { connect_timeout, read_timeout, answer_bytes: ANSWER_BYTES_MAX };
         match HttpClient::new(url, "OAuth provider", ssl, limits) {
-            Ok(client) => Ok(Provider { location: Location::Web(client), patience }),
+            Ok(client) => Ok(Provider { location: Location::Web(client), timeouts }),
             Err(why) if why == NO_URL => Err("expected a URL that begins with https://, http:// or file:".to_owned()),
             Err(why) => Err(why),
         }
@@ -121,14 +125,14 @@ impl Provider {
         let attempts = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             let runtime = runtime.map_err(|error| format!("no runtime to ask {self}: {error}"))?;
-            let backoff = Backoff { initial: self.patience.backoff.max(Duration::from_millis(1)), max: Duration::MAX };
+            let backoff = Backoff { initial: self.timeouts.backoff.max(Duration::from_millis(1)), max: Duration::MAX };
             let (began, mut pause) = (Instant::now(), backoff.initial);
             loop {
                 let error = match runtime.block_on(attempt()) {
                     Ok(result) => return Ok(result),
                     Err(error) => error,
                 };
-                let left = self.patience.backoff_max.saturating_sub(began.elapsed());
+                let left = self.timeouts.backoff_max.saturating_sub(began.elapsed());
                 if error.is_final || left.is_zero() {
                     return Err(error.text);
                 }

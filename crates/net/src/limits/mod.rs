@@ -68,9 +68,9 @@ impl PerIp {
 }
 
 /// Permission to accept one more connection.
-pub(crate) struct Room {
+pub(crate) struct AcceptPermit {
     /// The permits that it takes: of all listeners and of its own, or one of the brokers'.
-    permit: (Permit, Option<Permit>),
+    slots: (Permit, Option<Permit>),
     for_brokers: bool,
 }
 
@@ -141,48 +141,51 @@ impl ConnectionLimits {
 
     /// Waits until a listener may serve another connection. The inter-broker listener
     /// (`with_brokers`) can also use the reserved places.
-    pub(crate) async fn room(&self, listener: &ListenerLimiter, with_brokers: bool) -> Option<Room> {
+    pub(crate) async fn accept_permit(&self, listener: &ListenerLimiter, with_brokers: bool) -> Option<AcceptPermit> {
         // In this order a full listener holds no permit that another one could use.
         let for_clients = async {
             let own = listener.permits.take().await?;
-            Some(Room { permit: (self.clients.take().await?, Some(own)), for_brokers: false })
+            Some(AcceptPermit { slots: (self.clients.take().await?, Some(own)), for_brokers: false })
         };
         tokio::select! {
             biased;
             // Tokio's budget must not make a free permit look taken.
-            room = tokio::task::unconstrained(for_clients) => room,
-            permit = self.brokers.take(), if with_brokers => Some(Room { permit: (permit?, None), for_brokers: true }),
+            permit = tokio::task::unconstrained(for_clients) => permit,
+            permit = self.brokers.take(), if with_brokers => Some(AcceptPermit { slots: (permit?, None), for_brokers: true }),
         }
     }
 
     /// Takes a place for an accepted connection. Returns `None` if its address has too many; on the
     /// inter-broker listener such a connection may still be a broker's.
-    pub(crate) fn admit(&self, address: IpAddr, room: Room, with_brokers: bool) -> Option<ConnectionPermit> {
+    pub(crate) fn admit(&self, address: IpAddr, permit: AcceptPermit, with_brokers: bool) -> Option<ConnectionPermit> {
         let limit = {
             let per_ip = self.per_ip.read();
             per_ip.overrides.get(&address.to_canonical()).copied().unwrap_or(per_ip.limit)
         };
-        if !room.for_brokers {
+        if !permit.for_brokers {
             if let Some(of_address) = self.all.count(address, limit) {
-                return Some(ConnectionPermit { _counted: Box::new((room.permit, of_address)), is_for_brokers: false });
+                return Some(ConnectionPermit {
+                    _counted: Box::new((permit.slots, of_address)),
+                    is_for_brokers: false,
+                });
             }
             if !with_brokers {
                 return None;
             }
             return self.admit_broker(address);
         }
-        self.in_brokers_room(address, room)
+        self.in_brokers_room(address, permit)
     }
 
     /// Takes one of the places reserved for brokers, if one is free.
     pub(crate) fn admit_broker(&self, address: IpAddr) -> Option<ConnectionPermit> {
-        self.in_brokers_room(address, Room { permit: (self.brokers.try_take()?, None), for_brokers: true })
+        self.in_brokers_room(address, AcceptPermit { slots: (self.brokers.try_take()?, None), for_brokers: true })
     }
 
-    fn in_brokers_room(&self, address: IpAddr, room: Room) -> Option<ConnectionPermit> {
+    fn in_brokers_room(&self, address: IpAddr, permit: AcceptPermit) -> Option<ConnectionPermit> {
         let of_brokers = self.in_brokers_room.count(address, self.brokers_per_ip)?;
         let of_address = self.all.count(address, usize::MAX)?;
-        Some(ConnectionPermit { _counted: Box::new((room.permit, of_address, of_brokers)), is_for_brokers: true })
+        Some(ConnectionPermit { _counted: Box::new((permit.slots, of_address, of_brokers)), is_for_brokers: true })
     }
 }
 
@@ -196,16 +199,16 @@ mod tests {
         let limits = ConnectionLimits::new(&config);
         let (listener, mut places) = (limits.of_listener("A"), Vec::new());
         for (last, admitted) in [(1, true), (1, true), (1, true), (1, false), (2, true), (2, true)] {
-            let room = limits.room(&listener, true).await.expect("there is room");
-            let place = limits.admit([192, 0, 2, last].into(), room, true);
+            let permit = limits.accept_permit(&listener, true).await.expect("there is room");
+            let place = limits.admit([192, 0, 2, last].into(), permit, true);
             assert_eq!(place.is_some(), admitted, "after {}", places.len());
             places.extend(place);
         }
         let for_brokers: Vec<bool> = places.iter().map(ConnectionPermit::is_for_brokers).collect();
         assert_eq!(for_brokers, [false, true, true, true, true]);
         places.truncate(2);
-        let room = limits.room(&listener, true).await.expect("there is room again");
-        assert!(limits.admit([192, 0, 2, 1].into(), room, true).is_some());
+        let permit = limits.accept_permit(&listener, true).await.expect("there is room again");
+        assert!(limits.admit([192, 0, 2, 1].into(), permit, true).is_some());
     }
 
     #[tokio::test]
@@ -216,20 +219,20 @@ mod tests {
         };
         let limits = ConnectionLimits::new(&config(1));
         let (outside, inside) = (limits.of_listener("OUTSIDE"), limits.of_listener("INSIDE"));
-        let room = async |listener, with_brokers| {
+        let permit = async |listener, with_brokers| {
             tokio::select! {
                 biased;
-                room = limits.room(listener, with_brokers) => room,
+                permit = limits.accept_permit(listener, with_brokers) => permit,
                 () = std::future::ready(()) => None,
             }
         };
-        let first = room(&outside, false).await;
-        assert!(first.is_some() && room(&outside, false).await.is_none() && room(&inside, false).await.is_some());
-        assert!(room(&outside, true).await.is_some_and(|room| room.for_brokers));
+        let first = permit(&outside, false).await;
+        assert!(first.is_some() && permit(&outside, false).await.is_none() && permit(&inside, false).await.is_some());
+        assert!(permit(&outside, true).await.is_some_and(|permit| permit.for_brokers));
         limits.reconfigure(&config(2));
-        let second = room(&outside, false).await;
-        assert!(second.is_some() && room(&outside, false).await.is_none());
+        let second = permit(&outside, false).await;
+        assert!(second.is_some() && permit(&outside, false).await.is_none());
         limits.reconfigure(&NetworkConfig::default());
-        assert!(room(&outside, false).await.is_some());
+        assert!(permit(&outside, false).await.is_some());
     }
 }

@@ -24,17 +24,17 @@ fn shortest_silent_stay(limit: usize) -> Duration {
 /// too many, the oldest is closed, so that they keep nobody out. Silent ones go first and sooner,
 /// because new clients wait in the socket's queue meanwhile.
 #[derive(Clone, Default)]
-pub(crate) struct PendingLogins(Arc<Mutex<Places>>);
+pub(crate) struct PendingLogins(Arc<Mutex<PendingSlots>>);
 
 #[derive(Default)]
-struct Places {
+struct PendingSlots {
     next: u64,
     by_age: BTreeMap<u64, (Instant, oneshot::Sender<()>)>,
     /// Those of `by_age` that have not begun a handshake or a login, or were refused.
     silent: BTreeSet<u64>,
 }
 
-impl Places {
+impl PendingSlots {
     /// Closes a connection if it was accepted at least `stay` ago. Returns whether it did.
     fn displace(&mut self, number: u64, stay: Duration, now: Instant) -> bool {
         let is_due = self.by_age.get(&number).is_some_and(|(began, _)| *began + stay <= now);
@@ -115,31 +115,31 @@ impl PendingLogins {
     /// Returns whether there is room. While silent connections hold less than half of the places,
     /// they are likely to be slow clients, and stay as long as the others.
     fn displace_silent(&self, limit: usize, now: Instant) -> bool {
-        let mut places = self.0.lock();
-        while places.by_age.len() >= limit
-            && places.silent.len() >= limit / 2
-            && let Some(oldest) = places.silent.first().copied()
-            && places.displace(oldest, shortest_silent_stay(limit), now)
+        let mut slots = self.0.lock();
+        while slots.by_age.len() >= limit
+            && slots.silent.len() >= limit / 2
+            && let Some(oldest) = slots.silent.first().copied()
+            && slots.displace(oldest, shortest_silent_stay(limit), now)
         {}
-        places.by_age.len() < limit
+        slots.by_age.len() < limit
     }
 
     fn try_make_room(&self, limit: usize, now: Instant) -> bool {
-        let mut places = self.0.lock();
-        while places.by_age.len() >= limit
-            && let Some(oldest) = places.by_age.keys().next().copied()
-            && places.displace(oldest, SHORTEST_STAY, now)
+        let mut slots = self.0.lock();
+        while slots.by_age.len() >= limit
+            && let Some(oldest) = slots.by_age.keys().next().copied()
+            && slots.displace(oldest, SHORTEST_STAY, now)
         {}
-        places.by_age.len() < limit
+        slots.by_age.len() < limit
     }
 
     pub(crate) fn enter(&self) -> (PendingLogin, LoginDeadline) {
         let (began, (displace, displaced)) = (Instant::now(), oneshot::channel());
-        let mut places = self.0.lock();
-        let number = places.next;
-        places.next += 1;
-        places.by_age.insert(number, (began, displace));
-        places.silent.insert(number);
+        let mut slots = self.0.lock();
+        let number = slots.next;
+        slots.next += 1;
+        slots.by_age.insert(number, (began, displace));
+        slots.silent.insert(number);
         (PendingLogin { number, all: self.clone() }, LoginDeadline { began, displaced })
     }
 }
@@ -147,11 +147,11 @@ impl PendingLogins {
 impl PendingLogin {
     /// A new connection is silent.
     pub(crate) fn set_silent(&self, is_silent: bool) {
-        let mut places = self.all.0.lock();
-        if is_silent && places.by_age.contains_key(&self.number) {
-            places.silent.insert(self.number);
+        let mut slots = self.all.0.lock();
+        if is_silent && slots.by_age.contains_key(&self.number) {
+            slots.silent.insert(self.number);
         } else {
-            places.silent.remove(&self.number);
+            slots.silent.remove(&self.number);
         }
     }
 }
@@ -193,16 +193,16 @@ mod tests {
     #[tokio::test]
     async fn silent_connections_go_first_and_sooner_while_they_hold_half_of_the_places() {
         let (pending, before) = (PendingLogins::default(), Instant::now());
-        let places = [(); 4].map(|()| pending.enter().0);
+        let slots = [(); 4].map(|()| pending.enter().0);
         let left = || pending.0.lock().by_age.keys().copied().collect::<Vec<_>>();
         let soon = Instant::now() + shortest_silent_stay(4);
         assert!(!pending.displace_silent(4, before));
-        places[..3].iter().for_each(|place| place.set_silent(false));
+        slots[..3].iter().for_each(|slot| slot.set_silent(false));
         assert!(!pending.displace_silent(4, soon), "one slow client among others");
-        places[1].set_silent(true);
+        slots[1].set_silent(true);
         assert!(pending.displace_silent(4, soon));
         assert_eq!(left(), [0, 2, 3]);
-        places[1].set_silent(true);
+        slots[1].set_silent(true);
         assert!(!pending.displace_silent(2, soon));
         assert_eq!(left(), [0, 2]);
     }
@@ -210,7 +210,7 @@ mod tests {
     #[test]
     fn a_storm_of_clients_that_are_silent_for_200_ms_loses_none() {
         let (pending, before) = (PendingLogins::default(), Instant::now());
-        let _places: Vec<_> = (0..300).map(|_| pending.enter()).collect();
+        let _slots: Vec<_> = (0..300).map(|_| pending.enter()).collect();
         assert!(!pending.displace_silent(300, before + Duration::from_millis(250)));
         assert!(pending.displace_silent(300, Instant::now() + Duration::from_millis(300)));
     }
@@ -218,8 +218,8 @@ mod tests {
     #[tokio::test]
     async fn brokers_do_not_wait_behind_logins_that_have_begun() {
         let (pending, handshakes) = (PendingLogins::default(), HandshakeThreads::for_listeners());
-        let places = [(); 4].map(|()| pending.enter().0);
-        places.iter().for_each(|place| place.set_silent(false));
+        let slots = [(); 4].map(|()| pending.enter().0);
+        slots.iter().for_each(|slot| slot.set_silent(false));
         for (number, (began, _)) in &mut pending.0.lock().by_age {
             *began = if *number == 0 { *began - SHORTEST_STAY } else { *began + Duration::from_secs(3600) };
         }
@@ -230,8 +230,8 @@ mod tests {
     #[tokio::test]
     async fn only_silent_connections_make_room_while_handshakes_wait_for_their_threads() {
         let (pending, handshakes) = (PendingLogins::default(), HandshakeThreads::for_listeners());
-        let ((place, deadline), _silent) = (pending.enter(), pending.enter());
-        place.set_silent(false);
+        let ((slot, deadline), _silent) = (pending.enter(), pending.enter());
+        slot.set_silent(false);
         pending.0.lock().by_age.values_mut().for_each(|(began, _)| *began -= SHORTEST_STAY);
         let work = handshakes.occupy();
         tokio::time::timeout(Duration::from_secs(60), pending.make_room(2, &handshakes)).await.unwrap();

@@ -65,9 +65,9 @@ impl Protocol for BrokerProtocol {
         pending.make_room(if with_brokers { most } else { share.min(most) }, handshakes).await;
         // Taken after the accept, so that a listener without clients holds no place that another
         // could use.
-        let room = limits.room(&self.limiter, with_brokers).await;
+        let permit = limits.accept_permit(&self.limiter, with_brokers).await;
         tokio::join!(self.threads.creation_rate().turn(), self.limiter.rate.turn());
-        let place = room.and_then(|room| limits.admit(address, room, with_brokers));
+        let place = permit.and_then(|permit| limits.admit(address, permit, with_brokers));
         if place.is_none() {
             self.listener.metrics.refused.add(1);
         }

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::audit::Attempt;
 use super::server::SaslServer;
-use crate::Close;
+use crate::CloseReason;
 use crate::clock::time_until;
 use crate::dispatcher::HEADER_BYTES_MIN;
 use crate::dispatcher::Peer;
@@ -65,7 +65,7 @@ pub(crate) enum Step {
     Serve(Bytes),
     Answer(Frame),
     /// Close the connection after the answer, if there is one.
-    Refuse(Option<Frame>, Close),
+    Refuse(Option<Frame>, CloseReason),
 }
 
 /// The answer to a token, with the lifetime of the session that it begins. An error is the message
@@ -102,9 +102,9 @@ impl Authenticator {
     ///
     /// # Errors
     /// The frame is not a request, or not one that is allowed before authentication.
-    pub fn take(&mut self, frame: Bytes, now: Instant) -> Result<Step, Close> {
+    pub fn take(&mut self, frame: Bytes, now: Instant) -> Result<Step, CloseReason> {
         let awaits_token = match self.stage {
-            Stage::Refused => return Err(Close::because("a request after a failed authentication")),
+            Stage::Refused => return Err(CloseReason::because("a request after a failed authentication")),
             Stage::Token { is_bare: true, .. } => return Ok(self.bare_token(&frame, now)),
             Stage::Token { is_bare: false, .. } => true,
             Stage::Begins => false,
@@ -122,28 +122,28 @@ impl Authenticator {
         }
     }
 
-    fn check_session(&self, key: Option<ApiKey>, now: Instant) -> Result<(), Close> {
+    fn check_session(&self, key: Option<ApiKey>, now: Instant) -> Result<(), CloseReason> {
         let what = key.map_or("a request", ApiKey::name);
         match &self.session {
-            Some(Session { ends: Some(ends), .. }) if *ends <= now => Err(Close::because(format!(
+            Some(Session { ends: Some(ends), .. }) if *ends <= now => Err(CloseReason::because(format!(
                 "{what} after the session's end (connections.max.reauth.ms, or the end of its token)"
             ))),
             Some(_) => Ok(()),
-            None => Err(Close::because(format!(
+            None => Err(CloseReason::because(format!(
                 "{what} before authentication: this listener needs SASL, set security.protocol and sasl.mechanism"
             ))),
         }
     }
 
-    fn late_api_versions(&mut self, frame: Bytes) -> Result<Step, Close> {
+    fn late_api_versions(&mut self, frame: Bytes) -> Result<Step, CloseReason> {
         let (header, _): (_, ApiVersionsRequest) = decode(frame)?;
         self.stage = Stage::Refused;
         let answer = ApiVersionsResponse { error_code: ErrorCode::IllegalSaslState.code(), ..Default::default() };
         let answer = encode(ApiKey::ApiVersions, &header, &answer)?;
-        Ok(Step::Refuse(Some(answer), Close::because("ApiVersions between SaslHandshake and the login's end")))
+        Ok(Step::Refuse(Some(answer), CloseReason::because("ApiVersions between SaslHandshake and the login's end")))
     }
 
-    fn handshake(&mut self, frame: Bytes) -> Result<Step, Close> {
+    fn handshake(&mut self, frame: Bytes) -> Result<Step, CloseReason> {
         let (header, request): (_, SaslHandshakeRequest) = decode(frame)?;
         // A session is renewed with the mechanism that has begun it.
         let is_offered = |mechanism: &Mechanism| self.session.as_ref().is_none_or(|old| old.mechanism == *mechanism);
@@ -157,7 +157,7 @@ impl Authenticator {
         let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Refused), chosen) {
             // A refusal would be final for the client. Without an answer it tries again.
             (Stage::Begins, Some(Mechanism::OauthBearer)) if self.server.awaits_keys() => {
-                return Ok(Step::Refuse(None, Close::because("the OAuth provider's keys are not there yet")));
+                return Ok(Step::Refuse(None, CloseReason::because("the OAuth provider's keys are not there yet")));
             }
             (Stage::Begins, Some(mechanism)) => {
                 let is_bare = header.api_version < TOKENS_AS_REQUESTS_FROM;
@@ -171,10 +171,10 @@ impl Authenticator {
             _ => (ErrorCode::IllegalSaslState, "a second SaslHandshake during a login".to_owned()),
         };
         self.server.log.failed(self.attempt(&request.mechanism), None, &reason);
-        Ok(Step::Refuse(Some(answer(error)?), Close::because(reason)))
+        Ok(Step::Refuse(Some(answer(error)?), CloseReason::because(reason)))
     }
 
-    fn token(&mut self, frame: Bytes, now: Instant) -> Result<Step, Close> {
+    fn token(&mut self, frame: Bytes, now: Instant) -> Result<Step, CloseReason> {
         let (header, request): (_, SaslAuthenticateRequest) = decode(frame)?;
         let answer = |response: SaslAuthenticateResponse| encode(ApiKey::SaslAuthenticate, &header, &response);
         match self.reply(&request.auth_bytes, now) {
@@ -190,7 +190,7 @@ impl Authenticator {
                 error_message: Some(Str::copy_from(&message)),
                 ..Default::default()
             })
-            .map(|answer| Step::Refuse(Some(answer), Close::because(message))),
+            .map(|answer| Step::Refuse(Some(answer), CloseReason::because(message))),
         }
     }
 
@@ -201,7 +201,7 @@ impl Authenticator {
                 token.iter().for_each(|byte| answer.i8(byte.cast_signed()));
                 Step::Answer(answer.finish())
             }
-            Err(message) => Step::Refuse(None, Close::because(message)),
+            Err(message) => Step::Refuse(None, CloseReason::because(message)),
         }
     }
 
@@ -268,15 +268,16 @@ impl Authenticator {
     }
 }
 
-fn decode<M: Message>(frame: Bytes) -> Result<(RequestHeader, M), Close> {
+fn decode<M: Message>(frame: Bytes) -> Result<(RequestHeader, M), CloseReason> {
     let mut reader = Reader::new(frame);
     let header = RequestHeader::decode(&mut reader);
     let request = header.and_then(|header| Ok((M::decode(&mut reader, header.api_version)?, header)));
-    let (request, header) = request.map_err(|error| Close::because(format!("a malformed {}: {error}", M::NAME)))?;
+    let (request, header) =
+        request.map_err(|error| CloseReason::because(format!("a malformed {}: {error}", M::NAME)))?;
     Ok((header, request))
 }
 
-fn encode<M: Message>(key: ApiKey, header: &RequestHeader, response: &M) -> Result<Frame, Close> {
+fn encode<M: Message>(key: ApiKey, header: &RequestHeader, response: &M) -> Result<Frame, CloseReason> {
     encode_response(key, header.api_version, header.correlation_id, response)
-        .map_err(|error| Close::because(format!("the {key} answer cannot be written: {error}")))
+        .map_err(|error| CloseReason::because(format!("the {key} answer cannot be written: {error}")))
 }

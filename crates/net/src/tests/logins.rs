@@ -19,15 +19,15 @@ use super::{Net, config, serve_as};
 use crate::clock::wall_time;
 use crate::sasl::REFETCH_PAUSE;
 use crate::{
-    Exchange, KeySource, Login, Mechanism, Patience, Provider, SaslServer, SaslSettings, Security, Stream, TokenSource,
-    connect,
+    Exchange, KeySource, Login, Mechanism, Provider, ProviderTimeouts, SaslServer, SaslSettings, Security, Stream,
+    TokenSource, connect,
 };
 
 const KEYS: &str = include_str!("../../../sasl/testdata/keys.json");
 const TOKENS: &str = include_str!("../../../sasl/testdata/tokens.txt");
 const LIMIT: Duration = Duration::from_secs(60);
-const PATIENCE: Patience =
-    Patience { connect_timeout: LIMIT, read_timeout: LIMIT, backoff: Duration::ZERO, backoff_max: LIMIT };
+const PATIENCE: ProviderTimeouts =
+    ProviderTimeouts { connect_timeout: LIMIT, read_timeout: LIMIT, backoff: Duration::ZERO, backoff_max: LIMIT };
 
 struct Metadata;
 

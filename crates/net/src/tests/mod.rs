@@ -21,7 +21,7 @@ use raftsman_protocol::{Frame, Writer};
 use raftsman_types::Caller;
 use tokio::sync::Notify;
 
-use crate::Close;
+use crate::CloseReason;
 use crate::NetworkConfig;
 use crate::SaslServer;
 use crate::connection::byte_budget::ByteBudget;
@@ -67,10 +67,10 @@ impl Dispatcher for TestDispatcher {
 }
 
 impl ConnectionDispatcher for TestDispatcher {
-    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         let (kind, id, log) = (frame[0], frame[1], self.log.clone());
         if kind == b'x' {
-            return Err(Close::because("refused by the test"));
+            return Err(CloseReason::because("refused by the test"));
         }
         if kind == b'p' {
             std::panic::resume_unwind(Box::new(()));
@@ -94,7 +94,7 @@ impl ConnectionDispatcher for TestDispatcher {
             let throttle = if matches!(kind, b't' | b'm') { THROTTLE } else { Duration::ZERO };
             let frame = match kind {
                 b's' | b'm' => None,
-                b'c' => return Err(Close::because("closed by the test")),
+                b'c' => return Err(CloseReason::because("closed by the test")),
                 b'b' => Some(frame_of(&vec![id; 1 << 20])),
                 b'n' => Some(frame_of(principal.as_bytes())),
                 _ => Some(frame_of(&frame)),

@@ -10,7 +10,7 @@ use raftsman_metadata::{MetadataImage, PartitionImage, RecoveryState};
 use raftsman_types::{BrokerId, DirectoryId, Offset, TopicIdPartition, TopicPartition};
 
 use crate::partition::directory::Directory;
-use crate::requests::absence::Absence;
+use crate::requests::unavailable::ReplicaUnavailable;
 
 /// A replica whose log is damaged below the flushed offset or cannot be converted.
 pub(crate) struct DamagedReplica {
@@ -69,8 +69,12 @@ pub(crate) fn relies_on_old_files(
 
 impl AbsentReplicas {
     /// Why this broker has no replica of a partition.
-    pub fn reason(&self, at: TopicIdPartition) -> Absence {
-        if self.in_failed_directory.lock().contains(&at) { Absence::Offline } else { Absence::NotHere }
+    pub fn reason(&self, at: TopicIdPartition) -> ReplicaUnavailable {
+        if self.in_failed_directory.lock().contains(&at) {
+            ReplicaUnavailable::Offline
+        } else {
+            ReplicaUnavailable::NotHere
+        }
     }
 
     /// Forgets a replica that no longer belongs on this broker.

@@ -143,7 +143,8 @@ impl DiskSpace {
 
 #[cfg(test)]
 mod tests {
-    use raftsman_log::fs::{MemoryFs, OpenMode};
+    use raftsman_log::fs::OpenMode;
+    use raftsman_log::sim::MemoryFs;
 
     use super::*;
 

@@ -28,7 +28,7 @@ use crate::partition::Partition;
 use crate::partition::core::Core;
 use crate::partition::directory::Directory;
 use crate::partition::fetch_stream::FetchStream;
-use crate::requests::absence::Absence;
+use crate::requests::unavailable::ReplicaUnavailable;
 use crate::{
     Acks, AppendError, AppendOrigin, Appended, Appender, CleanerConfig, DeleteRecordsError, FetchError, FetchRead,
     FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
@@ -372,9 +372,9 @@ impl ReplicaManager {
     }
 
     /// Like [`partition`](Self::partition), with the reason if there is none.
-    pub(crate) fn replica(&self, at: TopicIdPartition) -> Result<Arc<Partition>, Absence> {
+    pub(crate) fn replica(&self, at: TopicIdPartition) -> Result<Arc<Partition>, ReplicaUnavailable> {
         self.partition(at).ok_or_else(|| match self.inner.core.is_deleted(at) {
-            true => Absence::Deleted,
+            true => ReplicaUnavailable::Deleted,
             false => self.inner.absent.reason(at),
         })
     }

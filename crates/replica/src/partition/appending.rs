@@ -157,7 +157,7 @@ impl Partition {
     /// The epoch in which records may be appended now, and how certain it is that no later epoch
     /// has begun.
     pub(super) fn writable_epoch(&self, state: &ReplicaState, acks: Acks) -> Result<Leadership, AppendError> {
-        let Some((leader, certainty)) = self.serving(state) else { return Err(state.absence().into()) };
+        let Some((leader, certainty)) = self.serving(state) else { return Err(state.unavailable().into()) };
         if acks == Acks::All {
             let not_enough = |too_few: raftsman_replication::NotEnoughReplicas| AppendError::NotEnoughReplicas {
                 in_sync: too_few.in_sync,

@@ -1,5 +1,5 @@
 use super::ReplicaState;
-use crate::requests::absence::Absence;
+use crate::requests::unavailable::ReplicaUnavailable;
 
 /// Whether a replica can be used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,11 +14,11 @@ pub(super) enum Availability {
 
 impl ReplicaState {
     /// Why this replica, which does not lead, cannot serve clients.
-    pub(super) fn absence(&self) -> Absence {
+    pub(super) fn unavailable(&self) -> ReplicaUnavailable {
         match self.availability {
-            Availability::Online | Availability::Closed => Absence::NotHere,
-            Availability::Offline => Absence::Offline,
-            Availability::Deleted => Absence::Deleted,
+            Availability::Online | Availability::Closed => ReplicaUnavailable::NotHere,
+            Availability::Offline => ReplicaUnavailable::Offline,
+            Availability::Deleted => ReplicaUnavailable::Deleted,
         }
     }
 }

@@ -20,7 +20,7 @@ impl Partition {
             // Deleted records stay deleted, even if another broker leads by now. So only a leader
             // that is certain may delete.
             Role::Leader(leader) if self.core.contact.is_live(self.core.now()) => leader.machine.leader_epoch(),
-            _ => return Err(state.absence().into()),
+            _ => return Err(state.unavailable().into()),
         };
         if !self.settings.read().deletes_records {
             return Err(DeleteRecordsError::PolicyViolation);
@@ -90,7 +90,7 @@ impl Partition {
                 }
                 Ok(Err(state.deletions.wait(deleted.before - 1)))
             }
-            _ => Err(state.absence().into()),
+            _ => Err(state.unavailable().into()),
         }
     }
 

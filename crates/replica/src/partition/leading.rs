@@ -96,7 +96,7 @@ impl Partition {
                 }
                 Ok(Some(self.commits.lock().wait(last_offset)))
             }
-            _ => Err(state.absence().into()),
+            _ => Err(state.unavailable().into()),
         }
     }
 

@@ -295,7 +295,7 @@ impl Partition {
     pub fn end(self: &Arc<Self>) {
         let mut state = self.state.lock();
         state.availability = if self.core.is_deleted(self.at) { Availability::Deleted } else { Availability::Closed };
-        let error = state.absence().into();
+        let error = state.unavailable().into();
         self.leave_role(&mut state, &error);
         state.log.release_files();
     }

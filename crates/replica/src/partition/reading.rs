@@ -243,7 +243,7 @@ impl Partition {
     pub(super) fn check_epoch(&self, state: &ReplicaState, current: Option<LeaderEpoch>) -> Result<(), FetchError> {
         match current {
             _ if matches!(state.availability, Availability::Offline | Availability::Deleted) => {
-                Err(state.absence().into())
+                Err(state.unavailable().into())
             }
             Some(epoch) if epoch < state.leader_epoch => Err(FetchError::FencedLeaderEpoch),
             Some(epoch) if epoch > state.leader_epoch => Err(FetchError::UnknownLeaderEpoch),

@@ -1,7 +1,7 @@
-pub(crate) mod absence;
 pub(crate) mod append;
 pub(crate) mod deletion;
 pub(crate) mod read;
 pub(crate) mod refused_batches;
 pub(crate) mod transactions;
+pub(crate) mod unavailable;
 pub(crate) mod waiters;

@@ -11,8 +11,8 @@ use raftsman_rpc::replica::replication_server::{Replication, ReplicationServer};
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::ReplicaManager;
+use crate::consumer_lag::{positions_from_pb, reply_to_pb};
 use crate::streams::leader_connection::{LeaderConnection, LeaderFrames};
-use crate::unread::{positions_from_pb, reply_to_pb};
 
 /// The largest frame that a follower may send. It has positions and acks, but no records.
 const FOLLOWER_FRAME_BYTES_MAX: usize = 4 << 20;
@@ -76,7 +76,7 @@ impl Replication for ReplicationService {
     }
 
     async fn unread(&self, request: Request<pb::UnreadRequest>) -> Result<Response<pb::UnreadReply>, Status> {
-        let unread = self.manager.unread_here(positions_from_pb(request.get_ref())?).await;
+        let unread = self.manager.local_consumer_lag(positions_from_pb(request.get_ref())?).await;
         Ok(Response::new(reply_to_pb(&unread)))
     }
 }

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, MemoryFs};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_log::{CompactionError, Stopped, Throttler};
 use raftsman_metadata::ConfigResource;
 use raftsman_records::{BatchBuilder, Compression};

@@ -5,9 +5,11 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use raftsman_log::dir::LogDirectory;
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, OpenMode};
+use raftsman_log::fs::{FileSystem, OpenMode};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
-use raftsman_tiering::{Bucket, MemoryBucket};
+use raftsman_tiering::Bucket;
+use raftsman_tiering::sim::MemoryBucket;
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition, Uuid, WallTime};
 
 use super::cluster::{AT, Cluster, await_condition, batch, idempotent_batch};

@@ -3,7 +3,8 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, MemoryFs};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_metadata::ConfigResource;
 use raftsman_records::{DownConverter, LegacyFormat, RecordBatch};
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode, Uuid};

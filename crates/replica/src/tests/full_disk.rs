@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_log::fs::{FileSystem, MemoryFs};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::ConfigResource;
 use raftsman_types::{BrokerId, ErrorCode};
 

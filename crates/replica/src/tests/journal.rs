@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::ids;

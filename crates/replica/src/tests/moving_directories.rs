@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_metadata::ConfigResource;
 use raftsman_types::{BrokerId, DirectoryId, Offset, TopicIdPartition, TopicPartition, Uuid};
 

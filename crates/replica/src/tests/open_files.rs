@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_log::OpenFiles;
-use raftsman_log::fs::{BoundedFs, FileSystem, MemoryFs, OpenMode};
+use raftsman_log::fs::{BoundedFs, FileSystem, OpenMode};
+use raftsman_log::sim::MemoryFs;
 use raftsman_types::ErrorCode;
 
 use super::cluster::{AT, Cluster, await_condition, batch};

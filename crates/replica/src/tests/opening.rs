@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 use raftsman_log::dir::{LogDirectory, MetaProperties};
-use raftsman_log::fs::{FileSystem, MemoryFs, OpenMode, RealFs};
+use raftsman_log::fs::{FileSystem, OpenMode, RealFs};
+use raftsman_log::sim::MemoryFs;
 use raftsman_log::{Log, LogConfig};
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{
@@ -16,7 +17,7 @@ use raftsman_types::{
 };
 
 use crate::background::drivers::Threads;
-use crate::stepped::ByHand;
+use crate::sim::ByHand;
 use crate::{
     BoxFuture, Clock, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult, OpenError, ReplicaConfig,
     ReplicaManager,

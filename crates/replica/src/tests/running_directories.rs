@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, MemoryFs};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_metadata::PartitionImage;
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode, LeaderEpoch, TopicIdPartition};
 

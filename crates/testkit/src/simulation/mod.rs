@@ -1,7 +1,7 @@
 //! Runs a whole cluster in one thread, under a scheduler that a seed determines.
 //!
-//! Brokers and controllers are the product's code: [`raftsman_replica::stepped`] replicas on
-//! [`raftsman_log::fs::MemoryFs`], and the controller's actor with its `decide` and sessions. The
+//! Brokers and controllers are the product's code: [`raftsman_replica::sim`] replicas on
+//! [`raftsman_log::sim::MemoryFs`], and the controller's actor with its `decide` and sessions. The
 //! work of tasks, threads and sockets is done here, one step at a time. Only Raft is a stand-in,
 //! behind `raft::SimRaft`.
 //!

@@ -7,9 +7,10 @@ use futures::FutureExt;
 use parking_lot::Mutex;
 use raftsman_metadata::{RemoteLog, RemoteLogChange};
 use raftsman_records::{BatchBuilder, Compression, split_batches};
+use raftsman_tiering::sim::MemoryBucket;
 use raftsman_tiering::{
     Address, Batches, Bucket, BucketError, BucketFuture, Copier, CopyError, CopyLag, Folder, Leader, ListedBackups,
-    LocalLog, MemoryBucket, Object, Policy, Progress, Reader, Span, StoredLog, Unread,
+    LocalLog, Object, Policy, Progress, Reader, RemoteReadError, Span, StoredLog,
 };
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicId, TopicIdPartition, WallTime};
 
@@ -93,11 +94,13 @@ impl ListLeader {
     }
 
     /// The result of a read, and how many objects it has loaded.
-    pub fn read_remote<T>(&self, read: impl Fn(&Reader<'_>) -> Result<T, Unread>) -> (T, usize) {
+    pub fn read_remote<T>(&self, read: impl Fn(&Reader<'_>) -> Result<T, RemoteReadError>) -> (T, usize) {
         let (log, mut loaded) = (self.remote(), BTreeMap::<Address, Object>::new());
         loop {
             let result = read(&Reader { log: &log, objects: &|address| loaded.get(address).cloned() });
-            let Err(Unread::Missing(address)) = result else { return (result.expect("records"), loaded.len()) };
+            let Err(RemoteReadError::Missing(address)) = result else {
+                return (result.expect("records"), loaded.len());
+            };
             let object = at_once(address.load(&self.bucket, &folder())).expect("an object");
             loaded.insert(address, object);
         }

@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use raftsman_tiering::{Bucket, StoredLog, Unread};
+use raftsman_tiering::{Bucket, RemoteReadError, StoredLog};
 
 use crate::leader::{DELAY_MS, ListLeader, at_once, folder};
 
@@ -53,7 +53,7 @@ fn a_faster_reader_gets_more_blocks_loaded_ahead_and_each_the_next_index() {
         let read = leader.read_remote(|reader| {
             let ahead = reader.ahead(range.clone(), Duration::from_millis(pace_ms));
             let missing = ahead.iter().find(|address| address.block_bytes().is_none());
-            missing.cloned().map_or(Ok(ahead.len()), |address| Err(Unread::Missing(address)))
+            missing.cloned().map_or(Ok(ahead.len()), |address| Err(RemoteReadError::Missing(address)))
         });
         assert_eq!(read, (blocks, small_objects), "{range:?}, {pace_ms} ms");
     }

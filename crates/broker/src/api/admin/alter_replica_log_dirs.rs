@@ -10,14 +10,14 @@ use raftsman_protocol::messages::alter_replica_log_dirs::{
 use raftsman_types::{ErrorCode, TopicPartition};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// Begins or ends the moves. They go on after the answer.
 pub async fn handle(
     ctx: &Context,
     request: AlterReplicaLogDirsRequest,
     _: i16,
-) -> Result<AlterReplicaLogDirsResponse, Close> {
+) -> Result<AlterReplicaLogDirsResponse, CloseReason> {
     let wanted = directories(&request);
     let codes: Vec<ErrorCode> = if ctx.is_authorized(Operation::Alter, Resource::Cluster) {
         let (replicas, asked, client) = (ctx.state.replicas.clone(), wanted.clone(), ctx.peer.address);

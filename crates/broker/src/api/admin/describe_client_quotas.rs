@@ -11,7 +11,7 @@ use raftsman_types::ErrorCode;
 
 use crate::api::admin::forward::Outcome;
 use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 const MATCH_EXACT: i8 = 0;
 const MATCH_DEFAULT: i8 = 1;
@@ -28,7 +28,7 @@ pub async fn handle(
     ctx: &Context,
     request: DescribeClientQuotasRequest,
     _version: i16,
-) -> Result<DescribeClientQuotasResponse, Close> {
+) -> Result<DescribeClientQuotasResponse, CloseReason> {
     Ok(match check(&request.components) {
         Ok(()) => {
             let entries = Some(matching(&ctx.state.metadata.load(), &request));

@@ -17,7 +17,7 @@ use crate::api::admin::forward::Outcome;
 use crate::api::admin::incremental_alter_configs::check_own_id;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_new_topics;
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 use crate::config::LogLevel;
 
 /// Answers from the cached image and this broker's own settings.
@@ -25,7 +25,7 @@ pub async fn handle(
     ctx: &Context<impl Node>,
     request: DescribeConfigsRequest,
     version: i16,
-) -> Result<DescribeConfigsResponse, Close> {
+) -> Result<DescribeConfigsResponse, CloseReason> {
     let topics = request.resources.iter().filter(|r| r.resource_type == ConfigResourceType::Topic as i8);
     let topics: Vec<_> = topics.map(|r| (Some(r.resource_name.clone()), TopicId::ZERO)).collect();
     await_new_topics(ctx, &topics).await;

@@ -12,13 +12,17 @@ use raftsman_protocol::messages::describe_log_dirs::{
 use raftsman_types::{ErrorCode, TopicIdPartition};
 
 use crate::api::authorize::refusable;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use raftsman_replica::DirectoryDescription;
 
 refusable!(DescribeLogDirsRequest, Cluster, DescribeLogDirsResponse {});
 
 /// Describes every directory, even those without any of the replicas.
-pub async fn handle(ctx: &Context, request: DescribeLogDirsRequest, _: i16) -> Result<DescribeLogDirsResponse, Close> {
+pub async fn handle(
+    ctx: &Context,
+    request: DescribeLogDirsRequest,
+    _: i16,
+) -> Result<DescribeLogDirsResponse, CloseReason> {
     let directories = match &request.topics {
         Some(topics) => ctx.state.replicas.describe_directories_with(&resolve(&ctx.state.metadata.load(), topics)),
         None => ctx.state.replicas.describe_directories(),

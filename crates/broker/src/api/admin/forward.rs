@@ -16,7 +16,7 @@ use raftsman_rpc::{MAX_CONTROLLER_REQUEST_BYTES, caller_to_pb};
 use raftsman_types::{Caller, ErrorCode};
 use tokio::time::Instant;
 
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 use crate::cluster::{ControllerClient, ForwardOutcome};
 
 const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);
@@ -68,7 +68,7 @@ pub(crate) async fn forward<R: Forwarded>(
     ctx: &Context<impl Node>,
     request: R,
     version: i16,
-) -> Result<R::Response, Close> {
+) -> Result<R::Response, CloseReason> {
     let asked = Duration::from_millis(u64::try_from(request.timeout_ms()).unwrap_or(0));
     let timeout = asked.clamp(SHORTEST_TIMEOUT, LONGEST_TIMEOUT);
     let answer = match request.forbidden(ctx, version) {
@@ -94,7 +94,7 @@ pub(crate) async fn ask<R: Forwarded>(
     request: &R,
     version: i16,
     timeout: Duration,
-) -> Result<Result<R::Response, Outcome>, Close> {
+) -> Result<Result<R::Response, Outcome>, CloseReason> {
     let deadline = Instant::now() + timeout;
     let needs_authorizer = match needs_authorizer(&state.config().authorizer, &state.metadata().load(), caller) {
         Ok(is_needed) => is_needed,
@@ -143,7 +143,7 @@ pub(super) async fn ask_controller<R: Forwarded>(
     request: &R,
     version: i16,
     timeout: Duration,
-) -> Result<Result<(R::Response, u64), Outcome>, Close> {
+) -> Result<Result<(R::Response, u64), Outcome>, CloseReason> {
     let forwarded = ForwardRequest {
         api_key: R::KEY.code().into(),
         api_version: version.into(),
@@ -168,12 +168,12 @@ pub(super) async fn ask_controller<R: Forwarded>(
         ForwardOutcome::Answered(reply) => {
             match i16::try_from(reply.error_code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code) {
                 ErrorCode::None => {}
-                ErrorCode::UnsupportedVersion => return Err(Close::because(reply.error_message)),
+                ErrorCode::UnsupportedVersion => return Err(CloseReason::because(reply.error_message)),
                 code => return Ok(Err(Outcome::of(code, reply.error_message))),
             }
             let response = R::Response::decode(&mut Reader::new(reply.body), version);
             let malformed =
-                |error| Close::because(format!("the controller's {} response is malformed: {error}", R::KEY));
+                |error| CloseReason::because(format!("the controller's {} response is malformed: {error}", R::KEY));
             Ok(Ok((response.map_err(malformed)?, reply.version)))
         }
         ForwardOutcome::Released(reply) => {
@@ -190,9 +190,9 @@ pub(super) async fn ask_controller<R: Forwarded>(
     }
 }
 
-fn body<R: Request>(request: &R, version: i16) -> Result<Bytes, Close> {
+fn body<R: Request>(request: &R, version: i16) -> Result<Bytes, CloseReason> {
     let mut writer = Writer::new();
     let written = request.encode(&mut writer, version);
-    written.map_err(|error| Close::because(format!("the {} request cannot be forwarded: {error}", R::KEY)))?;
+    written.map_err(|error| CloseReason::because(format!("the {} request cannot be forwarded: {error}", R::KEY)))?;
     Ok(writer.into_bytes())
 }

@@ -9,7 +9,7 @@ use raftsman_types::ErrorCode;
 
 use super::forward::{Outcome, forward};
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 use crate::config::LogLevel;
 
 const SET: i8 = 0;
@@ -19,7 +19,7 @@ pub async fn handle(
     ctx: &Context<impl Node>,
     request: IncrementalAlterConfigsRequest,
     version: i16,
-) -> Result<IncrementalAlterConfigsResponse, Close> {
+) -> Result<IncrementalAlterConfigsResponse, CloseReason> {
     let is_logger = |resource: &AlterConfigsResource| resource.resource_type == ConfigResourceType::BrokerLogger.code();
     if !request.resources.iter().any(is_logger) {
         return forward(ctx, request, version).await;

@@ -9,7 +9,7 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::refusable;
 use crate::api::cluster_view::ClusterView;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 const ALL_TYPES: &[ConfigResourceType] = &[
     ConfigResourceType::Topic,
@@ -26,7 +26,7 @@ pub async fn handle(
     ctx: &Context,
     request: ListConfigResourcesRequest,
     version: i16,
-) -> Result<ListConfigResourcesResponse, Close> {
+) -> Result<ListConfigResourcesResponse, CloseReason> {
     let refused = |code: ErrorCode| ListConfigResourcesResponse { error_code: code.code(), ..Default::default() };
     let named: Option<Vec<ConfigResourceType>> =
         request.resource_types.iter().map(|code| ConfigResourceType::from_code(*code)).collect();

@@ -12,7 +12,7 @@ use raftsman_protocol::messages::list_partition_reassignments::{
 
 use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
 use crate::api::cluster_view::node_ids;
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 
 refusable!(
     ListPartitionReassignmentsRequest,
@@ -25,7 +25,7 @@ pub async fn handle(
     ctx: &Context<impl Node>,
     request: ListPartitionReassignmentsRequest,
     _version: i16,
-) -> Result<ListPartitionReassignmentsResponse, Close> {
+) -> Result<ListPartitionReassignmentsResponse, CloseReason> {
     let image = ctx.state.metadata().load();
     let mut wanted: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
     for topic in request.topics.iter().flatten() {

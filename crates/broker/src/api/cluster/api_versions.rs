@@ -10,7 +10,7 @@ use raftsman_protocol::messages::api_versions::{
 use raftsman_protocol::{ApiKey, Str};
 use raftsman_types::ErrorCode;
 
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 
 /// From this version on a supported feature may start at level 0. Earlier clients refuse that
 /// (KIP-584).
@@ -21,7 +21,7 @@ pub async fn handle(
     ctx: &Context<impl Node>,
     request: ApiVersionsRequest,
     version: i16,
-) -> Result<ApiVersionsResponse, Close> {
+) -> Result<ApiVersionsResponse, CloseReason> {
     if version >= 3
         && !(is_software_name(&request.client_software_name) && is_software_name(&request.client_software_version))
     {

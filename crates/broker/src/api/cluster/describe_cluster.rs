@@ -8,7 +8,7 @@ use raftsman_protocol::messages::describe_cluster::{
 use raftsman_types::ErrorCode;
 
 use crate::api::cluster_view::ClusterView;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// The types of endpoints, each with its name in Kafka's messages.
 pub(crate) const BROKERS: i8 = 1;
@@ -19,7 +19,7 @@ pub async fn handle(
     ctx: &Context,
     request: DescribeClusterRequest,
     _version: i16,
-) -> Result<DescribeClusterResponse, Close> {
+) -> Result<DescribeClusterResponse, CloseReason> {
     if let Some(refusal) = check_endpoint_type(&request, BROKERS) {
         return Ok(refusal);
     }

@@ -14,7 +14,7 @@ use raftsman_settings::node;
 use raftsman_types::{BrokerId, ErrorCode, Uuid, WallTime};
 
 use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
 /// The first version with directory ids and the controllers' addresses.
@@ -27,7 +27,7 @@ pub async fn handle(
     ctx: &Context<impl Node>,
     request: DescribeQuorumRequest,
     version: i16,
-) -> Result<DescribeQuorumResponse, Close> {
+) -> Result<DescribeQuorumResponse, CloseReason> {
     if !asks_for_metadata(&request) {
         return Ok(unknown_partitions(request));
     }

@@ -16,7 +16,7 @@ use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, is_internal_topic, va
 use crate::api::authorize::{Operation, Resource};
 use crate::api::cluster_view::{ClusterView, node_ids};
 use crate::api::metadata_lag::await_new_topics;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// `max.request.partition.size.limit`.
 const MOST_PARTITIONS: usize = 2000;
@@ -26,13 +26,13 @@ pub async fn handle(
     ctx: &Context,
     request: DescribeTopicPartitionsRequest,
     _version: i16,
-) -> Result<DescribeTopicPartitionsResponse, Close> {
+) -> Result<DescribeTopicPartitionsResponse, CloseReason> {
     let named: Vec<_> = request.topics.iter().map(|topic| (Some(topic.name.clone()), TopicId::ZERO)).collect();
     await_new_topics(ctx, &named).await;
     let image = ctx.state.metadata.load();
     let (from_topic, from_partition) = match &request.cursor {
         Some(cursor) if cursor.partition_index < 0 => {
-            return Err(Close::because("DescribeTopicPartitions with a negative partition in its cursor"));
+            return Err(CloseReason::because("DescribeTopicPartitions with a negative partition in its cursor"));
         }
         Some(cursor) => (cursor.topic_name.clone(), cursor.partition_index),
         None => (Str::default(), 0),

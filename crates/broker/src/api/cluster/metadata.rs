@@ -17,7 +17,7 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::cluster::fresh_leaders::await_fresh_leaders;
 use crate::api::cluster_view::{ClusterView, node_ids};
 use crate::api::metadata_lag::await_new_topics;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// From this version on clients know LISTENER_NOT_FOUND.
 const LISTENER_NOT_FOUND_FROM: i16 = 6;
@@ -25,7 +25,7 @@ const LISTENER_NOT_FOUND_FROM: i16 = 6;
 const NULL_NAME_FROM: i16 = 12;
 
 /// Answers from the cached image. Waits for topics that it creates and for new ones.
-pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Result<MetadataResponse, Close> {
+pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Result<MetadataResponse, CloseReason> {
     let wanted = request.topics.filter(|topics| version > 0 || !topics.is_empty());
     let named = wanted.iter().flatten().map(|topic| (topic.name.clone(), TopicId(topic.topic_id)));
     let mut named: Vec<_> = named.collect();

@@ -11,7 +11,7 @@ use raftsman_protocol::messages::push_telemetry::{PushTelemetryRequest, PushTele
 use raftsman_records::Compression;
 use raftsman_types::{ErrorCode, Uuid};
 
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use crate::telemetry::{REPORT_BYTES_MAX, ReportingClient, Subscription};
 
 /// The codecs that reports may use, the best first.
@@ -22,7 +22,7 @@ pub async fn subscriptions(
     ctx: &Context,
     request: GetTelemetrySubscriptionsRequest,
     _version: i16,
-) -> Result<GetTelemetrySubscriptionsResponse, Close> {
+) -> Result<GetTelemetrySubscriptionsResponse, CloseReason> {
     let known = Some(request.client_instance_id).filter(|id| !id.is_zero());
     let client = client(ctx, known.unwrap_or_else(|| Uuid::from_random(rand::random())));
     let wanted = Subscription::of(&ctx.state.metadata.load(), &client);
@@ -40,7 +40,11 @@ pub async fn subscriptions(
 }
 
 /// Takes a client's report.
-pub async fn push(ctx: &Context, request: PushTelemetryRequest, _version: i16) -> Result<PushTelemetryResponse, Close> {
+pub async fn push(
+    ctx: &Context,
+    request: PushTelemetryRequest,
+    _version: i16,
+) -> Result<PushTelemetryResponse, CloseReason> {
     let client = client(ctx, request.client_instance_id);
     let wanted = Subscription::of(&ctx.state.metadata.load(), &client);
     let (subscription, report) =

@@ -10,7 +10,7 @@ use super::ControllerNode;
 use crate::api::authorize::refusable;
 use crate::api::cluster::describe_cluster::{CONTROLLERS, check_endpoint_type, refused};
 use crate::api::cluster::describe_quorum::address_of;
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 
 refusable!(DescribeClusterRequest, Cluster, |_request, _version, error| Ok(refused(error, "Authorization failed.")));
 
@@ -20,7 +20,7 @@ pub(super) async fn handle(
     ctx: &Context<ControllerNode>,
     request: DescribeClusterRequest,
     _version: i16,
-) -> Result<DescribeClusterResponse, Close> {
+) -> Result<DescribeClusterResponse, CloseReason> {
     if let Some(refusal) = check_endpoint_type(&request, CONTROLLERS) {
         return Ok(refusal);
     }

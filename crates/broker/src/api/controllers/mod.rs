@@ -16,7 +16,7 @@ use raftsman_protocol::{ApiKey, Reader, RequestHeader};
 use raftsman_types::Caller;
 
 use super::registry::{Api, Call, api, refuse_version};
-use super::{Close, Context, admin, cluster, security};
+use super::{CloseReason, Context, admin, cluster, security};
 use crate::quotas::CallerQuotas;
 pub use node::ControllerNode;
 
@@ -62,22 +62,24 @@ struct ClientConnection {
 }
 
 impl ConnectionDispatcher for ClientConnection {
-    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         let request_bytes = frame.len();
         let mut body = Reader::new(frame);
-        let header =
-            RequestHeader::decode(&mut body).map_err(|e| Close::because(format!("a malformed request header: {e}")))?;
+        let header = RequestHeader::decode(&mut body)
+            .map_err(|e| CloseReason::because(format!("a malformed request header: {e}")))?;
         let version = header.api_version;
         let Some(api) = APIS.iter().find(|api| api.key.code() == header.api_key) else {
             let named = ApiKey::from_code(header.api_key).map(ApiKey::name);
             let name = named.map_or_else(|| format!("the API {}", header.api_key), str::to_owned);
-            return Err(Close::because(format!("controllers do not serve {name}: brokers may")));
+            return Err(CloseReason::because(format!("controllers do not serve {name}: brokers may")));
         };
         if !api.serves(version) {
             return refuse_version(api, &header);
         }
         if !self.node.is_in_cluster() && api.key != ApiKey::ApiVersions {
-            return Err(Close::because("this controller is not in its cluster yet; its log says what it waits for"));
+            return Err(CloseReason::because(
+                "this controller is not in its cluster yet; its log says what it waits for",
+            ));
         }
         let context = Arc::new(Context {
             caller: caller.with_client_id(header.client_id.as_deref()),

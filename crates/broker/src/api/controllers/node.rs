@@ -6,7 +6,7 @@ use tokio::runtime::Handle;
 
 use super::APIS;
 use crate::api::Node;
-use crate::cluster::{ControllerClient, MetadataCache, Standing};
+use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
 use crate::metrics::RequestMetrics;
 
@@ -49,10 +49,11 @@ impl Node for ControllerNode {
     fn controller(&self) -> &ControllerClient {
         self.controller.get_or_init(|| {
             // These requests come from no broker, so there is no registration to check.
-            let standing = Standing::new(BrokerId::NONE, IncarnationId(Uuid::ZERO), self.config.cluster_id.clone());
+            let broker_status =
+                BrokerStatus::new(BrokerId::NONE, IncarnationId(Uuid::ZERO), self.config.cluster_id.clone());
             let (endpoints, security) =
                 (self.config.controller_endpoints.clone(), self.config.controller_security.clone());
-            ControllerClient::new(Handle::current(), Arc::new(standing), endpoints, security)
+            ControllerClient::new(Handle::current(), Arc::new(broker_status), endpoints, security)
         })
     }
 

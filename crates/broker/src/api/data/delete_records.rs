@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::data::list_offsets::COMMIT_PATIENCE;
 use crate::api::metadata_lag::await_metadata;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use raftsman_replica::RecordsDeleted;
 
 /// The low watermark of a partition where nothing was deleted.
@@ -25,7 +25,11 @@ struct Deletion {
 }
 
 /// Deletes in every partition first, then waits until the followers have deleted too.
-pub async fn handle(ctx: &Context, request: DeleteRecordsRequest, _: i16) -> Result<DeleteRecordsResponse, Close> {
+pub async fn handle(
+    ctx: &Context,
+    request: DeleteRecordsRequest,
+    _: i16,
+) -> Result<DeleteRecordsResponse, CloseReason> {
     let image = ctx.state.metadata.load();
     let (begins, timeout) = (Instant::now(), Duration::from_millis(request.timeout_ms.max(0) as u64));
     let mut begun = Vec::with_capacity(request.topics.len());

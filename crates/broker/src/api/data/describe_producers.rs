@@ -13,7 +13,7 @@ use raftsman_types::{ErrorCode, TopicIdPartition, validate_topic_name};
 use crate::api::admin::forward::Outcome;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// Answers for each partition separately. As in Kafka, followers answer too: clients ask the leader
 /// unless they are told to ask another replica.
@@ -21,7 +21,7 @@ pub async fn handle(
     ctx: &Context,
     request: DescribeProducersRequest,
     _version: i16,
-) -> Result<DescribeProducersResponse, Close> {
+) -> Result<DescribeProducersResponse, CloseReason> {
     let topics = request.topics.into_iter().map(|topic| {
         // A log may remember 10,000 producers, but a partition is named in four bytes. So a
         // repeated partition is not described again.

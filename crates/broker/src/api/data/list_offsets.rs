@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use raftsman_replica::{Isolation, ListedOffset, OffsetReader};
 
 /// From this version on the answer contains the epoch of the record (KIP-320).
@@ -70,7 +70,11 @@ impl ListParameters {
 }
 
 /// Answers for every partition on its own.
-pub async fn handle(ctx: &Context, request: ListOffsetsRequest, version: i16) -> Result<ListOffsetsResponse, Close> {
+pub async fn handle(
+    ctx: &Context,
+    request: ListOffsetsRequest,
+    version: i16,
+) -> Result<ListOffsetsResponse, CloseReason> {
     let reader = match (request.replica_id, request.isolation_level) {
         (DEBUGGER, _) => OffsetReader::Debugger,
         (_, 1) => OffsetReader::Consumer(Isolation::ReadCommitted),

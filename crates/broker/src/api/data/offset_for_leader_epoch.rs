@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// How long a request waits for epochs that only the bucket has. The client asks again for those
 /// partitions, and goes on with the others meanwhile.
@@ -23,7 +23,7 @@ pub async fn handle(
     ctx: &Context,
     request: OffsetForLeaderEpochRequest,
     _version: i16,
-) -> Result<OffsetForLeaderEpochResponse, Close> {
+) -> Result<OffsetForLeaderEpochResponse, CloseReason> {
     let deadline = ctx.state.replicas.bucket_deadline(Some(BUCKET_PATIENCE));
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in request.topics {

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::metadata_lag::await_metadata;
-use crate::api::{Answered, Close, Context};
+use crate::api::{Answered, CloseReason, Context};
 use raftsman_replica::{
     Acks, AppendError, AppendOrigin, Appended, Appender, HeldWakes, TransactionalBatch, ValidBatch,
 };
@@ -79,7 +79,11 @@ impl Topic {
 ///
 /// # Errors
 /// Ends the connection when an acks=0 request fails: there is no other way to tell such a client (as in Kafka).
-pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Result<Answered<ProduceResponse>, Close> {
+pub async fn handle(
+    ctx: &Context,
+    request: ProduceRequest,
+    version: i16,
+) -> Result<Answered<ProduceResponse>, CloseReason> {
     let acks = match request.acks {
         0 => Some(Acks::None),
         1 => Some(Acks::Leader),
@@ -94,7 +98,7 @@ pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Res
         false => Box::pin(append_in_turn(ctx, request, terms)).await,
     };
     // Records that only a stopping broker has are lost when its leaderships move.
-    let is_leader_stopping = acks == Some(Acks::Leader) && ctx.state.standing.is_stopping();
+    let is_leader_stopping = acks == Some(Acks::Leader) && ctx.state.broker_status.is_stopping();
     if acks == Some(Acks::All) || is_leader_stopping {
         for topic in &mut topics {
             await_commits(ctx, topic, is_leader_stopping, deadline).await;
@@ -103,7 +107,9 @@ pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Res
     if acks == Some(Acks::None) {
         let failed = topics.iter().flat_map(|topic| &topic.appends).find_map(|a| a.outcome.as_ref().err());
         return match failed {
-            Some(refusal) => Err(Close::because(format!("an acks=0 produce request failed with {}", refusal.code))),
+            Some(refusal) => {
+                Err(CloseReason::because(format!("an acks=0 produce request failed with {}", refusal.code)))
+            }
             None => Ok(Answered::NOTHING),
         };
     }

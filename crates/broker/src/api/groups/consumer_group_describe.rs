@@ -11,7 +11,7 @@ use raftsman_protocol::messages::consumer_group_describe::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{HIDDEN_TOPICS, Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 use super::serves_consumer_groups;
 
@@ -20,27 +20,32 @@ pub async fn handle(
     ctx: &Context,
     request: ConsumerGroupDescribeRequest,
     version: i16,
-) -> Result<ConsumerGroupDescribeResponse, Close> {
+) -> Result<ConsumerGroupDescribeResponse, CloseReason> {
     let with_operations = request.include_authorized_operations;
     // A repeated group is not described again, because a group with many members needs a long description.
     let mut seen = HashSet::new();
     let once = request.group_ids.into_iter().filter(|group_id| seen.insert(group_id.clone()));
     let described = join_all(once.map(|group_id| describe(ctx, group_id, with_operations, version))).await;
-    let groups = described.into_iter().collect::<Result<_, Close>>()?;
+    let groups = described.into_iter().collect::<Result<_, CloseReason>>()?;
     Ok(ConsumerGroupDescribeResponse { groups, ..Default::default() })
 }
 
-async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: i16) -> Result<DescribedGroup, Close> {
+async fn describe(
+    ctx: &Context,
+    group_id: Str,
+    with_operations: bool,
+    version: i16,
+) -> Result<DescribedGroup, CloseReason> {
     let request = Request::DescribeConsumerGroup(group_id.clone());
     let reply = if !serves_consumer_groups(&ctx.state) {
         request.refusal(version, ErrorCode::UnsupportedVersion)
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     } else {
-        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
+        ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     };
     let Reply::DescribeConsumerGroup(mut described) = reply else {
-        return Err(Close::because(format!("the coordinator answered a ConsumerGroupDescribe with {reply:?}")));
+        return Err(CloseReason::because(format!("the coordinator answered a ConsumerGroupDescribe with {reply:?}")));
     };
     if described.error_code != ErrorCode::None.code() {
         return Ok(*described);
@@ -50,7 +55,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
             Reply::DescribeConsumerGroup(refused) => {
                 Ok(DescribedGroup { error_message: Some(HIDDEN_TOPICS.into()), ..*refused })
             }
-            other => Err(Close::because(format!("a ConsumerGroupDescribe was refused with {other:?}"))),
+            other => Err(CloseReason::because(format!("a ConsumerGroupDescribe was refused with {other:?}"))),
         };
     }
     if with_operations {

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 use super::serves_consumer_groups;
 
@@ -16,17 +16,17 @@ pub async fn handle(
     ctx: &Context,
     request: ConsumerGroupHeartbeatRequest,
     version: i16,
-) -> Result<ConsumerGroupHeartbeatResponse, Close> {
+) -> Result<ConsumerGroupHeartbeatResponse, CloseReason> {
     let refused = check(ctx, &request);
     let subscriber = Subscriber { caller: ctx.caller.clone(), authorizer: ctx.authorizer().clone() };
     let request = Request::ConsumerGroupHeartbeat(request, subscriber);
     let reply = match refused {
-        Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
+        Ok(()) => ctx.state.coordinator.ask(&ctx.request_context(version), &request).await,
         Err(error) => request.refusal(version, error),
     };
     match reply {
         Reply::ConsumerGroupHeartbeat(response) => Ok(*response),
-        other => Err(Close::because(format!("the coordinator answered a ConsumerGroupHeartbeat with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered a ConsumerGroupHeartbeat with {other:?}"))),
     }
 }
 

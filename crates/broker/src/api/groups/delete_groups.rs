@@ -8,23 +8,27 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::share::delete_states;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// Answers once the deletions are committed.
-pub async fn handle(ctx: &Context, request: DeleteGroupsRequest, version: i16) -> Result<DeleteGroupsResponse, Close> {
+pub async fn handle(
+    ctx: &Context,
+    request: DeleteGroupsRequest,
+    version: i16,
+) -> Result<DeleteGroupsResponse, CloseReason> {
     let deleted = request.groups_names.into_iter().map(|group_id| delete(ctx, group_id, version));
-    let results = join_all(deleted).await.into_iter().collect::<Result<_, Close>>()?;
+    let results = join_all(deleted).await.into_iter().collect::<Result<_, CloseReason>>()?;
     Ok(DeleteGroupsResponse { results, ..Default::default() })
 }
 
-async fn delete(ctx: &Context, group_id: Str, version: i16) -> Result<DeletableGroupResult, Close> {
+async fn delete(ctx: &Context, group_id: Str, version: i16) -> Result<DeletableGroupResult, CloseReason> {
     let is_allowed = ctx.is_authorized(Operation::Delete, Resource::Group(&group_id));
     let request = Request::DeleteGroup(group_id.clone());
     let states = if is_allowed { delete_states(ctx, &group_id).await } else { ErrorCode::None };
     let reply = if states != ErrorCode::None {
         request.refusal(version, states)
     } else if is_allowed {
-        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
+        ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     } else {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     };
@@ -35,6 +39,6 @@ async fn delete(ctx: &Context, group_id: Str, version: i16) -> Result<DeletableG
             }
             Ok(DeletableGroupResult { group_id, error_code: error.code(), ..Default::default() })
         }
-        other => Err(Close::because(format!("the coordinator answered a DeleteGroups with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered a DeleteGroups with {other:?}"))),
     }
 }

@@ -9,33 +9,38 @@ use raftsman_protocol::messages::describe_groups::{DescribeGroupsRequest, Descri
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 pub async fn handle(
     ctx: &Context,
     request: DescribeGroupsRequest,
     version: i16,
-) -> Result<DescribeGroupsResponse, Close> {
+) -> Result<DescribeGroupsResponse, CloseReason> {
     let with_operations = request.include_authorized_operations;
     // A repeated group is not described again, because a group with many members needs a long
     // description.
     let mut seen = HashSet::new();
     let once = request.groups.into_iter().filter(|group_id| seen.insert(group_id.clone()));
     let described = once.map(|group_id| describe(ctx, group_id, with_operations, version));
-    let groups = join_all(described).await.into_iter().collect::<Result<_, Close>>()?;
+    let groups = join_all(described).await.into_iter().collect::<Result<_, CloseReason>>()?;
     Ok(DescribeGroupsResponse { groups, ..Default::default() })
 }
 
-async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: i16) -> Result<DescribedGroup, Close> {
+async fn describe(
+    ctx: &Context,
+    group_id: Str,
+    with_operations: bool,
+    version: i16,
+) -> Result<DescribedGroup, CloseReason> {
     let is_allowed = ctx.is_authorized(Operation::Describe, Resource::Group(&group_id));
     let request = Request::DescribeGroup(group_id.clone());
     let reply = if is_allowed {
-        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
+        ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     } else {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     };
     let Reply::DescribeGroup(mut described) = reply else {
-        return Err(Close::because(format!("the coordinator answered a DescribeGroups with {reply:?}")));
+        return Err(CloseReason::because(format!("the coordinator answered a DescribeGroups with {reply:?}")));
     };
     if with_operations && described.error_code == ErrorCode::None.code() {
         described.authorized_operations = ctx.authorized_operations(Resource::Group(&group_id));

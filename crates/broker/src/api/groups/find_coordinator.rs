@@ -11,7 +11,7 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::cluster_view::ClusterView;
 use crate::api::internal_topics;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 /// From this version on a request has several keys (KIP-699).
@@ -38,7 +38,7 @@ pub async fn handle(
     ctx: &Context,
     request: FindCoordinatorRequest,
     version: i16,
-) -> Result<FindCoordinatorResponse, Close> {
+) -> Result<FindCoordinatorResponse, CloseReason> {
     let keys = if version < SEVERAL_KEYS_FROM { std::slice::from_ref(&request.key) } else { &request.coordinator_keys };
     let checked: Vec<_> = keys.iter().map(|key| authorize(ctx, request.key_type, key)).collect();
     match request.key_type {

@@ -4,20 +4,20 @@ use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 
 use crate::api::authorize::refusable;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 refusable!(JoinGroupRequest, Group(group_id), |request, version, error| {
     response(Request::JoinGroup(request).refusal(version, error))
 });
 
 /// Answers when the join phase ends, which may take as long as the slowest member.
-pub async fn handle(ctx: &Context, request: JoinGroupRequest, version: i16) -> Result<JoinGroupResponse, Close> {
-    response(ctx.state.coordinator.ask(&ctx.asker(version), &Request::JoinGroup(request)).await)
+pub async fn handle(ctx: &Context, request: JoinGroupRequest, version: i16) -> Result<JoinGroupResponse, CloseReason> {
+    response(ctx.state.coordinator.ask(&ctx.request_context(version), &Request::JoinGroup(request)).await)
 }
 
-fn response(reply: Reply) -> Result<JoinGroupResponse, Close> {
+fn response(reply: Reply) -> Result<JoinGroupResponse, CloseReason> {
     match reply {
         Reply::JoinGroup(response) => Ok(response),
-        other => Err(Close::because(format!("the coordinator answered a JoinGroup with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered a JoinGroup with {other:?}"))),
     }
 }

@@ -4,14 +4,18 @@ use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 
 use crate::api::authorize::refusable;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 refusable!(LeaveGroupRequest, Group(group_id), LeaveGroupResponse {});
 
 /// Answers once the members have certainly left.
-pub async fn handle(ctx: &Context, request: LeaveGroupRequest, version: i16) -> Result<LeaveGroupResponse, Close> {
-    match ctx.state.coordinator.ask(&ctx.asker(version), &Request::LeaveGroup(request)).await {
+pub async fn handle(
+    ctx: &Context,
+    request: LeaveGroupRequest,
+    version: i16,
+) -> Result<LeaveGroupResponse, CloseReason> {
+    match ctx.state.coordinator.ask(&ctx.request_context(version), &Request::LeaveGroup(request)).await {
         Reply::LeaveGroup(response) => Ok(response),
-        other => Err(Close::because(format!("the coordinator answered a LeaveGroup with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered a LeaveGroup with {other:?}"))),
     }
 }

@@ -4,11 +4,15 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// Answers with the groups in the given states and of the given types. Without any, lists all.
-pub async fn handle(ctx: &Context, request: ListGroupsRequest, version: i16) -> Result<ListGroupsResponse, Close> {
-    let (mut groups, error) = ctx.state.coordinator.list_groups(&ctx.asker(version)).await;
+pub async fn handle(
+    ctx: &Context,
+    request: ListGroupsRequest,
+    version: i16,
+) -> Result<ListGroupsResponse, CloseReason> {
+    let (mut groups, error) = ctx.state.coordinator.list_groups(&ctx.request_context(version)).await;
     groups.retain(|group| is_wanted(&request, group));
     if !ctx.permits(Operation::Describe, Resource::Cluster) {
         groups.retain(|group| ctx.permits(Operation::Describe, Resource::Group(&group.group_id)));

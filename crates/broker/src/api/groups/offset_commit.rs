@@ -10,7 +10,7 @@ use raftsman_protocol::messages::offset_commit::{
 use raftsman_types::{ErrorCode, TopicId};
 
 use crate::api::authorize::{Operation, Resource, refusable};
-use crate::api::{Close, Context, console_user};
+use crate::api::{CloseReason, Context, console_user};
 
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
@@ -20,10 +20,15 @@ refusable!(OffsetCommitRequest, Group(group_id), |request, version, error| {
 });
 
 /// Answers once the offsets are committed on the in-sync replicas.
-pub async fn handle(ctx: &Context, request: OffsetCommitRequest, version: i16) -> Result<OffsetCommitResponse, Close> {
+pub async fn handle(
+    ctx: &Context,
+    request: OffsetCommitRequest,
+    version: i16,
+) -> Result<OffsetCommitResponse, CloseReason> {
     let names_ids = version >= TOPIC_IDS_FROM;
-    let store =
-        async |known| response(ctx.state.coordinator.ask(&ctx.asker(version), &Request::OffsetCommit(known)).await);
+    let store = async |known| {
+        response(ctx.state.coordinator.ask(&ctx.request_context(version), &Request::OffsetCommit(known)).await)
+    };
     // Other clients' resets look like the commits of consumers that assign their own partitions.
     let reset = (ctx.caller.client_id.as_deref() == Some(console_user::CLIENT_ID)).then(|| request.group_id.clone());
     let answer = commit(ctx, request, names_ids, store).await?;
@@ -40,8 +45,8 @@ pub(super) async fn commit(
     ctx: &Context,
     request: OffsetCommitRequest,
     names_ids: bool,
-    store: impl AsyncFnOnce(OffsetCommitRequest) -> Result<OffsetCommitResponse, Close>,
-) -> Result<OffsetCommitResponse, Close> {
+    store: impl AsyncFnOnce(OffsetCommitRequest) -> Result<OffsetCommitResponse, CloseReason>,
+) -> Result<OffsetCommitResponse, CloseReason> {
     let image = ctx.state.metadata.load();
     let mut known = OffsetCommitRequest { topics: Vec::new(), ..request.clone() };
     let mut answer = Vec::with_capacity(request.topics.len());
@@ -57,10 +62,10 @@ pub(super) async fn commit(
     Ok(OffsetCommitResponse { topics: merge(answer, stored.topics), ..stored })
 }
 
-pub(super) fn response(reply: Reply) -> Result<OffsetCommitResponse, Close> {
+pub(super) fn response(reply: Reply) -> Result<OffsetCommitResponse, CloseReason> {
     match reply {
         Reply::OffsetCommit(response) => Ok(response),
-        other => Err(Close::because(format!("the coordinator answered an OffsetCommit with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered an OffsetCommit with {other:?}"))),
     }
 }
 

@@ -11,13 +11,17 @@ use raftsman_protocol::messages::offset_delete::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource, refusable};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 refusable!(OffsetDeleteRequest, Group(group_id), OffsetDeleteResponse {});
 
 /// Answers once the deletions are committed. Partitions that may not be read or do not exist are
 /// refused here.
-pub async fn handle(ctx: &Context, request: OffsetDeleteRequest, version: i16) -> Result<OffsetDeleteResponse, Close> {
+pub async fn handle(
+    ctx: &Context,
+    request: OffsetDeleteRequest,
+    version: i16,
+) -> Result<OffsetDeleteResponse, CloseReason> {
     let image = ctx.state.metadata.load();
     let refusal = |topic: &str, partition: i32| {
         if !ctx.is_authorized(Operation::Read, Resource::Topic(topic)) {
@@ -29,7 +33,7 @@ pub async fn handle(ctx: &Context, request: OffsetDeleteRequest, version: i16) -
     let (accepted, refused) = split(request.topics, refusal);
     // The coordinator is asked even without topics, because an error of the group takes precedence.
     let asked = Request::OffsetDelete(OffsetDeleteRequest { group_id: request.group_id.clone(), topics: accepted });
-    let mut deleted = response(ctx.state.coordinator.ask(&ctx.asker(version), &asked).await)?;
+    let mut deleted = response(ctx.state.coordinator.ask(&ctx.request_context(version), &asked).await)?;
     if deleted.error_code == ErrorCode::None.code() {
         for topic in deleted.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
             ctx.audit(|| format!("deleted offsets of group {} for topic {}", request.group_id, topic.name));
@@ -77,10 +81,10 @@ fn merged(
     topics.into_iter().map(|(name, partitions)| OffsetDeleteResponseTopic { name, partitions }).collect()
 }
 
-fn response(reply: Reply) -> Result<OffsetDeleteResponse, Close> {
+fn response(reply: Reply) -> Result<OffsetDeleteResponse, CloseReason> {
     match reply {
         Reply::OffsetDelete(response) => Ok(response),
-        other => Err(Close::because(format!("the coordinator answered an OffsetDelete with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered an OffsetDelete with {other:?}"))),
     }
 }
 

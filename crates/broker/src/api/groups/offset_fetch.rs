@@ -14,7 +14,7 @@ use raftsman_protocol::messages::offset_fetch::{
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on, the response has a top-level error for the whole group.
@@ -27,14 +27,18 @@ const TOPIC_IDS_FROM: i16 = 10;
 const NONE: i64 = -1;
 
 /// Answers with what is committed.
-pub async fn handle(ctx: &Context, request: OffsetFetchRequest, version: i16) -> Result<OffsetFetchResponse, Close> {
+pub async fn handle(
+    ctx: &Context,
+    request: OffsetFetchRequest,
+    version: i16,
+) -> Result<OffsetFetchResponse, CloseReason> {
     let ask = if request.require_stable { Request::StableOffsetFetch } else { Request::OffsetFetch };
     if version >= SEVERAL_GROUPS_FROM {
         // A repeated group is answered once, because a few bytes can ask for all its offsets.
         let mut seen = HashSet::new();
         let once = request.groups.into_iter().filter(|group| seen.insert(group.group_id.clone()));
         let groups = join_all(once.map(|group| fetch(ctx, group, ask, version))).await;
-        let groups = groups.into_iter().collect::<Result<_, Close>>()?;
+        let groups = groups.into_iter().collect::<Result<_, CloseReason>>()?;
         return Ok(OffsetFetchResponse { groups, ..Default::default() });
     }
     let asked = request.topics;
@@ -59,7 +63,7 @@ async fn fetch(
     mut group: OffsetFetchRequestGroup,
     ask: fn(OffsetFetchRequestGroup) -> Request,
     version: i16,
-) -> Result<OffsetFetchResponseGroup, Close> {
+) -> Result<OffsetFetchResponseGroup, CloseReason> {
     if !ctx.is_authorized(Operation::Describe, Resource::Group(&group.group_id)) {
         return response(ask(group).refusal(version, ErrorCode::GroupAuthorizationFailed));
     }
@@ -74,7 +78,7 @@ async fn fetch(
         topics.into_iter().filter_map(find).collect()
     });
     let asks_for_all = group.topics.is_none();
-    let mut fetched = response(ctx.state.coordinator.ask(&ctx.asker(version), &ask(group)).await)?;
+    let mut fetched = response(ctx.state.coordinator.ask(&ctx.request_context(version), &ask(group)).await)?;
     if asks_for_all {
         fetched.topics.retain_mut(|topic| is_visible(ctx, &image, topic, version));
     }
@@ -84,10 +88,10 @@ async fn fetch(
     Ok(fetched)
 }
 
-fn response(reply: Reply) -> Result<OffsetFetchResponseGroup, Close> {
+fn response(reply: Reply) -> Result<OffsetFetchResponseGroup, CloseReason> {
     match reply {
         Reply::OffsetFetch(fetched) => Ok(fetched),
-        other => Err(Close::because(format!("the coordinator answered an OffsetFetch with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered an OffsetFetch with {other:?}"))),
     }
 }
 

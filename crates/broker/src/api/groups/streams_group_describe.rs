@@ -11,7 +11,7 @@ use raftsman_protocol::messages::streams_group_describe::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 use super::serves_streams_groups;
 
@@ -23,29 +23,34 @@ pub async fn handle(
     ctx: &Context,
     request: StreamsGroupDescribeRequest,
     version: i16,
-) -> Result<StreamsGroupDescribeResponse, Close> {
+) -> Result<StreamsGroupDescribeResponse, CloseReason> {
     let with_operations = request.include_authorized_operations;
     let mut seen = HashSet::new();
     let once = request.group_ids.into_iter().filter(|group_id| seen.insert(group_id.clone()));
     let described = join_all(once.map(|group_id| describe(ctx, group_id, with_operations, version))).await;
-    let mut groups = described.into_iter().collect::<Result<Vec<_>, Close>>()?;
+    let mut groups = described.into_iter().collect::<Result<Vec<_>, CloseReason>>()?;
     if request.include_topology_description {
         groups.iter_mut().for_each(|group| group.topology_description_status = NOT_STORED);
     }
     Ok(StreamsGroupDescribeResponse { groups, ..Default::default() })
 }
 
-async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: i16) -> Result<DescribedGroup, Close> {
+async fn describe(
+    ctx: &Context,
+    group_id: Str,
+    with_operations: bool,
+    version: i16,
+) -> Result<DescribedGroup, CloseReason> {
     let request = Request::DescribeStreamsGroup(group_id.clone());
     let reply = if !serves_streams_groups(&ctx.state) {
         request.refusal(version, ErrorCode::UnsupportedVersion)
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     } else {
-        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
+        ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     };
     let Reply::DescribeStreamsGroup(mut described) = reply else {
-        return Err(Close::because(format!("the coordinator answered a StreamsGroupDescribe with {reply:?}")));
+        return Err(CloseReason::because(format!("the coordinator answered a StreamsGroupDescribe with {reply:?}")));
     };
     if described.error_code != ErrorCode::None.code() {
         return Ok(*described);
@@ -56,7 +61,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
                 let message = "The described group uses topics that the client is not authorized to describe.";
                 Ok(DescribedGroup { error_message: Some(message.into()), ..*refused })
             }
-            other => Err(Close::because(format!("a StreamsGroupDescribe was refused with {other:?}"))),
+            other => Err(CloseReason::because(format!("a StreamsGroupDescribe was refused with {other:?}"))),
         };
     }
     if with_operations {

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::streams_group_heartbeat::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 use super::serves_streams_groups;
 
@@ -16,17 +16,17 @@ pub async fn handle(
     ctx: &Context,
     request: StreamsGroupHeartbeatRequest,
     version: i16,
-) -> Result<StreamsGroupHeartbeatResponse, Close> {
+) -> Result<StreamsGroupHeartbeatResponse, CloseReason> {
     let refused = check(ctx, &request);
     let sender = Subscriber { caller: ctx.caller.clone(), authorizer: ctx.authorizer().clone() };
     let request = Request::StreamsGroupHeartbeat(request, sender);
     let reply = match refused {
-        Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
+        Ok(()) => ctx.state.coordinator.ask(&ctx.request_context(version), &request).await,
         Err(error) => request.refusal(version, error),
     };
     match reply {
         Reply::StreamsGroupHeartbeat(response) => Ok(*response),
-        other => Err(Close::because(format!("the coordinator answered a StreamsGroupHeartbeat with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered a StreamsGroupHeartbeat with {other:?}"))),
     }
 }
 

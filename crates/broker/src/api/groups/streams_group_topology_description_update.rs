@@ -8,11 +8,11 @@ use raftsman_protocol::messages::streams_group_topology_description_update::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::refusable;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 refusable!(UpdateRequest, Group(group_id), UpdateResponse {});
 
-pub async fn handle(_ctx: &Context, _request: UpdateRequest, _version: i16) -> Result<UpdateResponse, Close> {
+pub async fn handle(_ctx: &Context, _request: UpdateRequest, _version: i16) -> Result<UpdateResponse, CloseReason> {
     Ok(UpdateResponse {
         error_code: ErrorCode::UnsupportedVersion.code(),
         error_message: Some("The broker has no streams group topology description plugin configured.".into()),

@@ -4,14 +4,14 @@ use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 
 use crate::api::authorize::refusable;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 refusable!(SyncGroupRequest, Group(group_id), SyncGroupResponse {});
 
 /// Answers when the leader's assignment is stored.
-pub async fn handle(ctx: &Context, request: SyncGroupRequest, version: i16) -> Result<SyncGroupResponse, Close> {
-    match ctx.state.coordinator.ask(&ctx.asker(version), &Request::SyncGroup(request)).await {
+pub async fn handle(ctx: &Context, request: SyncGroupRequest, version: i16) -> Result<SyncGroupResponse, CloseReason> {
+    match ctx.state.coordinator.ask(&ctx.request_context(version), &Request::SyncGroup(request)).await {
         Reply::SyncGroup(response) => Ok(response),
-        other => Err(Close::because(format!("the coordinator answered a SyncGroup with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered a SyncGroup with {other:?}"))),
     }
 }

@@ -15,7 +15,7 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::offset_commit;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on topics are named by id, and clients know STALE_MEMBER_EPOCH (KIP-1319).
@@ -33,7 +33,7 @@ pub async fn handle(
     ctx: &Context,
     request: TxnOffsetCommitRequest,
     version: i16,
-) -> Result<TxnOffsetCommitResponse, Close> {
+) -> Result<TxnOffsetCommitResponse, CloseReason> {
     let transactional_id = request.transactional_id.clone();
     let producer =
         TransactionalProducer { id: ProducerId(request.producer_id), epoch: ProducerEpoch(request.producer_epoch) };
@@ -62,7 +62,7 @@ async fn store(
     producer: TransactionalProducer,
     commit: OffsetCommitRequest,
     version: i16,
-) -> Result<OffsetCommitResponse, Close> {
+) -> Result<OffsetCommitResponse, CloseReason> {
     let group_id = commit.group_id.clone();
     let request = Request::TxnOffsetCommit(producer, commit);
     let refuse = |error| offset_commit::response(request.refusal(version, error));
@@ -85,13 +85,13 @@ async fn store(
     let outcomes = ctx.state.transactions.join(asked).await;
     match outcomes.first().map_or(ErrorCode::UnknownServerError, |(_, outcome)| *outcome) {
         ErrorCode::None => {
-            let asker = ctx.asker(version);
+            let request_context = ctx.request_context(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
                 // The transaction has its own epoch, so the log refuses the offsets once it has
                 // ended. A marker that arrived meanwhile may belong to the previous transaction.
-                true => coordinator.ask(&asker, &request).await,
-                false => coordinator.ask_verified(&asker, &request, &verification).await,
+                true => coordinator.ask(&request_context, &request).await,
+                false => coordinator.ask_verified(&request_context, &request, &verification).await,
             };
             offset_commit::response(reply)
         }

@@ -24,7 +24,7 @@ use raftsman_types::ErrorCode;
 
 use crate::api::admin::forward::{Forwarded, forward};
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 
 const USER: &str = "User";
 
@@ -32,7 +32,7 @@ pub async fn create(
     ctx: &Context<impl Node>,
     request: CreateDelegationTokenRequest,
     version: i16,
-) -> Result<CreateDelegationTokenResponse, Close> {
+) -> Result<CreateDelegationTokenResponse, CloseReason> {
     change(ctx, request, version).await
 }
 
@@ -40,7 +40,7 @@ pub async fn renew(
     ctx: &Context<impl Node>,
     request: RenewDelegationTokenRequest,
     version: i16,
-) -> Result<RenewDelegationTokenResponse, Close> {
+) -> Result<RenewDelegationTokenResponse, CloseReason> {
     change(ctx, request, version).await
 }
 
@@ -48,11 +48,11 @@ pub async fn expire(
     ctx: &Context<impl Node>,
     request: ExpireDelegationTokenRequest,
     version: i16,
-) -> Result<ExpireDelegationTokenResponse, Close> {
+) -> Result<ExpireDelegationTokenResponse, CloseReason> {
     change(ctx, request, version).await
 }
 
-async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16) -> Result<R::Response, Close> {
+async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16) -> Result<R::Response, CloseReason> {
     if requester(ctx).is_some() {
         return forward(ctx, request, version).await;
     }
@@ -66,7 +66,7 @@ pub async fn describe(
     ctx: &Context<impl Node>,
     request: DescribeDelegationTokenRequest,
     _version: i16,
-) -> Result<DescribeDelegationTokenResponse, Close> {
+) -> Result<DescribeDelegationTokenResponse, CloseReason> {
     let refused =
         |code: ErrorCode| Ok(DescribeDelegationTokenResponse { error_code: code.code(), ..Default::default() });
     let Some(caller) = requester(ctx) else { return refused(ErrorCode::DelegationTokenRequestNotAllowed) };

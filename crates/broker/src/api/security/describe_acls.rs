@@ -10,7 +10,7 @@ use raftsman_protocol::messages::describe_acls::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 
 refusable!(DescribeAclsRequest, Cluster, DescribeAclsResponse { error_message: Some(CLUSTER_REFUSAL.into()) });
 
@@ -18,7 +18,7 @@ pub async fn handle(
     ctx: &Context<impl Node>,
     request: DescribeAclsRequest,
     _version: i16,
-) -> Result<DescribeAclsResponse, Close> {
+) -> Result<DescribeAclsResponse, CloseReason> {
     let filter = AclFilter {
         resource_type: request.resource_type_filter,
         name: request.resource_name_filter.as_deref(),

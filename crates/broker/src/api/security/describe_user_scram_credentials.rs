@@ -12,7 +12,7 @@ use raftsman_protocol::messages::describe_user_scram_credentials::{
 use raftsman_types::{ErrorCode, ScramMechanism};
 
 use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 
 refusable!(
     DescribeUserScramCredentialsRequest,
@@ -25,7 +25,7 @@ pub async fn handle(
     ctx: &Context<impl Node>,
     request: DescribeUserScramCredentialsRequest,
     _version: i16,
-) -> Result<DescribeUserScramCredentialsResponse, Close> {
+) -> Result<DescribeUserScramCredentialsResponse, CloseReason> {
     let image = ctx.state.metadata().load();
     let mut times_named: BTreeMap<Str, usize> = BTreeMap::new();
     for user in request.users.unwrap_or_default() {

@@ -5,13 +5,13 @@ use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, Sa
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use raftsman_types::ErrorCode;
 
-use crate::api::{Close, Context, Node};
+use crate::api::{CloseReason, Context, Node};
 
 pub async fn handshake(
     _ctx: &Context<impl Node>,
     _request: SaslHandshakeRequest,
     _version: i16,
-) -> Result<SaslHandshakeResponse, Close> {
+) -> Result<SaslHandshakeResponse, CloseReason> {
     Ok(SaslHandshakeResponse { error_code: ErrorCode::IllegalSaslState.code(), mechanisms: Vec::new() })
 }
 
@@ -19,7 +19,7 @@ pub async fn authenticate(
     _ctx: &Context<impl Node>,
     _request: SaslAuthenticateRequest,
     _version: i16,
-) -> Result<SaslAuthenticateResponse, Close> {
+) -> Result<SaslAuthenticateResponse, CloseReason> {
     let error_message = Some("SaslAuthenticate request received after successful authentication".into());
     Ok(SaslAuthenticateResponse { error_code: ErrorCode::IllegalSaslState.code(), error_message, ..Default::default() })
 }

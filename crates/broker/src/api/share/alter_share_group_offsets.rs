@@ -10,7 +10,7 @@ use raftsman_types::{ErrorCode, Uuid};
 
 use super::offsets::{ask, topics_of};
 use crate::api::authorize::{Operation, Resource, refusable};
-use crate::api::{Close, Context, internal_topics};
+use crate::api::{CloseReason, Context, internal_topics};
 
 refusable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
 
@@ -19,7 +19,7 @@ pub async fn handle(
     ctx: &Context,
     request: AlterShareGroupOffsetsRequest,
     _version: i16,
-) -> Result<AlterShareGroupOffsetsResponse, Close> {
+) -> Result<AlterShareGroupOffsetsResponse, CloseReason> {
     let refuse = |error: ErrorCode| AlterShareGroupOffsetsResponse { error_code: error.code(), ..Default::default() };
     let group = request.group_id;
     let topics: Vec<(AlterShareGroupOffsetsRequestTopic, Result<Uuid, ErrorCode>)> = request

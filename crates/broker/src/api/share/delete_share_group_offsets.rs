@@ -9,7 +9,7 @@ use raftsman_types::{ErrorCode, Uuid};
 use super::alter_share_group_offsets::find;
 use super::offsets::{delete_partitions, topics_of};
 use crate::api::authorize::refusable;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 refusable!(DeleteShareGroupOffsetsRequest, Group(group_id), DeleteShareGroupOffsetsResponse {});
 
@@ -18,7 +18,7 @@ pub async fn handle(
     ctx: &Context,
     request: DeleteShareGroupOffsetsRequest,
     _version: i16,
-) -> Result<DeleteShareGroupOffsetsResponse, Close> {
+) -> Result<DeleteShareGroupOffsetsResponse, CloseReason> {
     let refuse = |error: ErrorCode| DeleteShareGroupOffsetsResponse { error_code: error.code(), ..Default::default() };
     let group = request.group_id;
     let known = match topics_of(ctx, &group, ShareTopicsChange::default()).await {

@@ -18,7 +18,7 @@ use raftsman_types::{ErrorCode, Offset, TopicIdPartition, Uuid};
 
 use super::offsets::{ask, topics_of};
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// The timestamp that asks for the latest offset, and the version in which other brokers are asked.
 const LATEST: i64 = -1;
@@ -31,7 +31,7 @@ pub async fn handle(
     ctx: &Context,
     request: DescribeShareGroupOffsetsRequest,
     _version: i16,
-) -> Result<DescribeShareGroupOffsetsResponse, Close> {
+) -> Result<DescribeShareGroupOffsetsResponse, CloseReason> {
     let groups = join_all(request.groups.into_iter().map(|asked| describe(ctx, asked))).await;
     Ok(DescribeShareGroupOffsetsResponse { groups, ..Default::default() })
 }

@@ -21,7 +21,7 @@ pub(super) async fn topics_of(
     if !serves_share_groups(&ctx.state) {
         return Err(ErrorCode::UnsupportedVersion);
     }
-    match ctx.state.coordinator.ask(&ctx.asker(0), &Request::ShareGroupTopics(group.clone(), change)).await {
+    match ctx.state.coordinator.ask(&ctx.request_context(0), &Request::ShareGroupTopics(group.clone(), change)).await {
         Reply::ShareGroupTopics(topics) => topics,
         other => {
             tracing::error!("the coordinator answered with {other:?} when it was asked for a share group's topics");

@@ -11,7 +11,7 @@ use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, note};
 use super::check_member;
 use crate::api::cluster::leader_hints::LeaderHints;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use crate::share::{FINAL, FIRST, ShareGroupSettings};
 
 /// Answers once everything is stored.
@@ -19,7 +19,7 @@ pub async fn handle(
     ctx: &Context,
     request: ShareAcknowledgeRequest,
     _version: i16,
-) -> Result<ShareAcknowledgeResponse, Close> {
+) -> Result<ShareAcknowledgeResponse, CloseReason> {
     let (group, member) = (request.group_id.clone(), request.member_id.clone());
     Ok(match check_member(ctx, group.as_ref(), member.as_ref()) {
         Ok(who) => acknowledge(ctx, who, request).await.unwrap_or_else(refusal),

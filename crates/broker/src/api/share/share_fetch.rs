@@ -19,8 +19,8 @@ use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, not
 use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::internal_topics;
-use crate::api::{Answered, Close, Context};
-use crate::share::{FINAL, FIRST, Portion, SessionPartitions, ShareGroupSettings};
+use crate::api::{Answered, CloseReason, Context};
+use crate::share::{AcquiredBatches, FINAL, FIRST, SessionPartitions, ShareGroupSettings};
 
 /// The mode in which a member gets at most as many records as it asks for (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
@@ -30,7 +30,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(500);
 const LOADING_MAX: usize = 256;
 
 /// What was found in each partition.
-type Portions = BTreeMap<TopicIdPartition, Result<Portion, ErrorCode>>;
+type FetchResults = BTreeMap<TopicIdPartition, Result<AcquiredBatches, ErrorCode>>;
 
 /// Answers as soon as there are records, or when the member's time is over. A member over its
 /// quota acquires no records, but its acknowledgements are carried out.
@@ -38,7 +38,7 @@ pub async fn handle(
     ctx: &Context,
     request: ShareFetchRequest,
     _version: i16,
-) -> Result<Answered<ShareFetchResponse>, Close> {
+) -> Result<Answered<ShareFetchResponse>, CloseReason> {
     let (group, member) = (request.group_id.clone(), request.member_id.clone());
     let room = ctx.quotas.fetch_room();
     let response = match check_member(ctx, group.as_ref(), member.as_ref()) {
@@ -76,7 +76,7 @@ async fn fetch(
         internal_topics::create_share_state_topic(ctx).await;
     }
     let session = ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, terms.limits)?;
-    let (named, mut portions) = named_partitions(ctx, request);
+    let (named, mut results) = named_partitions(ctx, request);
     let noted = note(ctx, group, member, &terms, said).await;
     if epoch == FINAL {
         ctx.state.share.end(group, member);
@@ -89,14 +89,14 @@ async fn fetch(
             let deadline = Instant::now() + Duration::from_millis(wait.into());
             let failed = load(ctx, group, &terms, &added).await;
             let mut fetch =
-                Fetch { ctx, group, member, request, terms: &terms, partitions: &mut partitions, portions, failed };
+                Fetch { ctx, group, member, request, terms: &terms, partitions: &mut partitions, results, failed };
             if let Some(quota_bytes) = quota_bytes {
                 fetch.read_until(deadline, quota_bytes).await;
             }
-            portions = fetch.portions;
+            results = fetch.results;
             // As in Kafka, the first answer names all partitions.
             for at in added.into_iter().filter(|_| epoch == FIRST) {
-                portions.entry(at).or_insert_with(|| Ok(Portion::default()));
+                results.entry(at).or_insert_with(|| Ok(AcquiredBatches::default()));
             }
         }
     }
@@ -105,7 +105,7 @@ async fn fetch(
     for (noted, outcome) in noted.iter().zip(outcomes) {
         acknowledged.insert(TopicIdPartition { topic_id: TopicId(noted.topic), partition: noted.partition }, outcome);
     }
-    Ok(respond(ctx, &terms, portions, &acknowledged))
+    Ok(respond(ctx, &terms, results, &acknowledged))
 }
 
 fn said(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
@@ -125,8 +125,8 @@ fn said(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, E
 }
 
 /// The partitions that the request names: those that the member may read, and the others.
-fn named_partitions(ctx: &Context, request: &ShareFetchRequest) -> (Vec<TopicIdPartition>, Portions) {
-    let (mut allowed, mut refused) = (Vec::new(), Portions::new());
+fn named_partitions(ctx: &Context, request: &ShareFetchRequest) -> (Vec<TopicIdPartition>, FetchResults) {
+    let (mut allowed, mut refused) = (Vec::new(), FetchResults::new());
     for topic in &request.topics {
         for asked in &topic.partitions {
             let partition = asked.partition_index;
@@ -170,7 +170,7 @@ struct Fetch<'a> {
     request: &'a ShareFetchRequest,
     terms: &'a ShareGroupSettings,
     partitions: &'a mut SessionPartitions,
-    portions: Portions,
+    results: FetchResults,
     /// Errors of [`load`] that were not handled yet.
     failed: BTreeMap<TopicIdPartition, ErrorCode>,
 }
@@ -182,7 +182,7 @@ impl Fetch<'_> {
         loop {
             self.partitions.collect_due(Instant::now());
             self.read_due(quota_bytes).await;
-            if !self.portions.is_empty() || self.partitions.is_empty() || Instant::now() >= deadline {
+            if !self.results.is_empty() || self.partitions.is_empty() || Instant::now() >= deadline {
                 return;
             }
             self.partitions.wait(deadline).await;
@@ -204,19 +204,19 @@ impl Fetch<'_> {
             // If the request is dropped while it reads, the next one reads this partition.
             self.partitions.look_again(at, Some(Duration::ZERO));
             match self.read_one(at, room, (bytes_max.saturating_sub(bytes), bytes == 0)).await {
-                Ok((portion, look_again)) => {
+                Ok((batches, look_again)) => {
                     self.partitions.look_again(at, look_again);
-                    is_full = portion.is_answer_full;
-                    if !portion.acquired.is_empty() {
-                        (bytes, room) = (bytes + portion.bytes(), room - portion.count());
-                        ctx.state.replicas.count_sent(at, portion.bytes());
-                        self.portions.insert(at, Ok(portion));
+                    is_full = batches.is_answer_full;
+                    if !batches.acquired.is_empty() {
+                        (bytes, room) = (bytes + batches.bytes(), room - batches.count());
+                        ctx.state.replicas.count_sent(at, batches.bytes());
+                        self.results.insert(at, Ok(batches));
                     } else if is_full {
                         self.partitions.put_back(at);
                     }
                 }
                 Err(error) => match known_error(error) {
-                    Some(error) => drop(self.portions.insert(at, Err(error))),
+                    Some(error) => drop(self.results.insert(at, Err(error))),
                     None => self.partitions.look_again(at, Some(LOOK_AGAIN)),
                 },
             }
@@ -228,7 +228,7 @@ impl Fetch<'_> {
         at: TopicIdPartition,
         records_max: i64,
         bytes: (usize, bool),
-    ) -> Result<(Portion, Option<Duration>), ErrorCode> {
+    ) -> Result<(AcquiredBatches, Option<Duration>), ErrorCode> {
         if let Some(error) = self.failed.remove(&at) {
             return Err(error);
         }
@@ -276,18 +276,18 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
 fn respond(
     ctx: &Context,
     terms: &ShareGroupSettings,
-    mut portions: Portions,
+    mut results: FetchResults,
     acknowledged: &BTreeMap<TopicIdPartition, ErrorCode>,
 ) -> ShareFetchResponse {
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, true);
-    let all: BTreeSet<TopicIdPartition> = portions.keys().chain(acknowledged.keys()).copied().collect();
+    let all: BTreeSet<TopicIdPartition> = results.keys().chain(acknowledged.keys()).copied().collect();
     let mut responses: Vec<ShareFetchableTopicResponse> = Vec::new();
     for at in all {
-        let (error, portion) = match portions.remove(&at) {
-            Some(Ok(portion)) => (ErrorCode::None, portion),
-            Some(Err(error)) => (error, Portion::default()),
-            None => (ErrorCode::None, Portion::default()),
+        let (error, batches) = match results.remove(&at) {
+            Some(Ok(batches)) => (ErrorCode::None, batches),
+            Some(Err(error)) => (error, AcquiredBatches::default()),
+            None => (ErrorCode::None, AcquiredBatches::default()),
         };
         let acknowledge_error = acknowledged.get(&at).copied().unwrap_or(ErrorCode::None);
         let has_moved = [error, acknowledge_error].contains(&ErrorCode::NotLeaderOrFollower);
@@ -300,8 +300,8 @@ fn respond(
                 leader_id: leader.0,
                 leader_epoch: epoch.0,
             }),
-            records: Some(Records::from(portion.records)),
-            acquired_records: portion.acquired.iter().map(acquired).collect(),
+            records: Some(Records::from(batches.records)),
+            acquired_records: batches.acquired.iter().map(acquired).collect(),
             ..Default::default()
         };
         match responses.last_mut().filter(|last| last.topic_id == at.topic_id.0) {

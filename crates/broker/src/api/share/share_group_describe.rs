@@ -12,33 +12,38 @@ use raftsman_types::ErrorCode;
 
 use super::serves_share_groups;
 use crate::api::authorize::{HIDDEN_TOPICS, Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// Answers with what is committed.
 pub async fn handle(
     ctx: &Context,
     request: ShareGroupDescribeRequest,
     version: i16,
-) -> Result<ShareGroupDescribeResponse, Close> {
+) -> Result<ShareGroupDescribeResponse, CloseReason> {
     let with_operations = request.include_authorized_operations;
     let mut seen = HashSet::new();
     let once = request.group_ids.into_iter().filter(|group_id| seen.insert(group_id.clone()));
     let described = join_all(once.map(|group_id| describe(ctx, group_id, with_operations, version))).await;
-    let groups = described.into_iter().collect::<Result<_, Close>>()?;
+    let groups = described.into_iter().collect::<Result<_, CloseReason>>()?;
     Ok(ShareGroupDescribeResponse { groups, ..Default::default() })
 }
 
-async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: i16) -> Result<DescribedGroup, Close> {
+async fn describe(
+    ctx: &Context,
+    group_id: Str,
+    with_operations: bool,
+    version: i16,
+) -> Result<DescribedGroup, CloseReason> {
     let request = Request::DescribeShareGroup(group_id.clone());
     let reply = if !serves_share_groups(&ctx.state) {
         request.refusal(version, ErrorCode::UnsupportedVersion)
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     } else {
-        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
+        ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     };
     let Reply::DescribeShareGroup(mut described) = reply else {
-        return Err(Close::because(format!("the coordinator answered a ShareGroupDescribe with {reply:?}")));
+        return Err(CloseReason::because(format!("the coordinator answered a ShareGroupDescribe with {reply:?}")));
     };
     if described.error_code != ErrorCode::None.code() {
         return Ok(*described);

@@ -7,14 +7,14 @@ use raftsman_types::ErrorCode;
 use super::serves_share_groups;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::internal_topics;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// Answers once what the heartbeat has changed is committed.
 pub async fn handle(
     ctx: &Context,
     request: ShareGroupHeartbeatRequest,
     version: i16,
-) -> Result<ShareGroupHeartbeatResponse, Close> {
+) -> Result<ShareGroupHeartbeatResponse, CloseReason> {
     let refused = check(ctx, &request);
     if refused.is_ok() {
         // The member's fetches need it.
@@ -22,12 +22,12 @@ pub async fn handle(
     }
     let request = Request::ShareGroupHeartbeat(request);
     let reply = match refused {
-        Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
+        Ok(()) => ctx.state.coordinator.ask(&ctx.request_context(version), &request).await,
         Err(error) => request.refusal(version, error),
     };
     match reply {
         Reply::ShareGroupHeartbeat(response) => Ok(*response),
-        other => Err(Close::because(format!("the coordinator answered a ShareGroupHeartbeat with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered a ShareGroupHeartbeat with {other:?}"))),
     }
 }
 

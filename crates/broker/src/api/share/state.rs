@@ -11,14 +11,14 @@ use raftsman_protocol::messages::{
 use raftsman_types::{ErrorCode, Uuid};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 async fn ask(ctx: &Context, group: &Str, topic: Uuid, partition: i32, action: Action) -> Reply {
     if !ctx.is_authorized(Operation::ClusterAction, Resource::Cluster) {
         return Err(ErrorCode::ClusterAuthorizationFailed);
     }
     let key = Key { group: group.detached(), topic, partition };
-    ctx.state.share_states.ask_here(&ctx.asker(0), &Request { key, action }).await
+    ctx.state.share_states.ask_here(&ctx.request_context(0), &Request { key, action }).await
 }
 
 fn code(reply: &Reply) -> i16 {
@@ -29,7 +29,7 @@ pub async fn initialize(
     ctx: &Context,
     request: initialize::InitializeShareGroupStateRequest,
     _version: i16,
-) -> Result<initialize::InitializeShareGroupStateResponse, Close> {
+) -> Result<initialize::InitializeShareGroupStateResponse, CloseReason> {
     let group = &request.group_id;
     let results = request.topics.into_iter().map(async |topic| {
         let partitions = topic.partitions.iter().map(async |asked| {
@@ -46,7 +46,7 @@ pub async fn read(
     ctx: &Context,
     request: read::ReadShareGroupStateRequest,
     _version: i16,
-) -> Result<read::ReadShareGroupStateResponse, Close> {
+) -> Result<read::ReadShareGroupStateResponse, CloseReason> {
     let group = &request.group_id;
     let results = request.topics.into_iter().map(async |topic| {
         let partitions = topic.partitions.iter().map(async |asked| {
@@ -78,7 +78,7 @@ pub async fn write(
     ctx: &Context,
     request: write::WriteShareGroupStateRequest,
     version: i16,
-) -> Result<write::WriteShareGroupStateResponse, Close> {
+) -> Result<write::WriteShareGroupStateResponse, CloseReason> {
     let group = &request.group_id;
     let results = request.topics.into_iter().map(async |topic| {
         let partitions = topic.partitions.iter().map(async |asked| {
@@ -111,7 +111,7 @@ pub async fn delete(
     ctx: &Context,
     request: delete::DeleteShareGroupStateRequest,
     _version: i16,
-) -> Result<delete::DeleteShareGroupStateResponse, Close> {
+) -> Result<delete::DeleteShareGroupStateResponse, CloseReason> {
     let group = &request.group_id;
     let results = request.topics.into_iter().map(async |topic| {
         let partitions = topic.partitions.iter().map(async |asked| {
@@ -127,7 +127,7 @@ pub async fn summarize(
     ctx: &Context,
     request: summary::ReadShareGroupStateSummaryRequest,
     _version: i16,
-) -> Result<summary::ReadShareGroupStateSummaryResponse, Close> {
+) -> Result<summary::ReadShareGroupStateSummaryResponse, CloseReason> {
     let group = &request.group_id;
     let results = request.topics.into_iter().map(async |topic| {
         let partitions = topic.partitions.iter().map(async |asked| {

@@ -118,7 +118,7 @@ async fn without_controllers_leaders_stay_and_administrators_are_sent_elsewhere(
     let session_timeout = Duration::from_millis(20);
     let replicas = ReplicaConfig { session_timeout, ..replica_config(config.node_id) };
     let broker = TestBroker::with_replicas(cluster(), config, replicas);
-    broker.state.standing.set_unfenced(true);
+    broker.state.broker_status.set_unfenced(true);
     broker.state.replicas.wait_for_contact(false).await;
     let response = broker.ask(&named(&["orders"]), 9).await.unwrap();
     assert_eq!(response.brokers.iter().map(|b| b.node_id).collect::<Vec<_>>(), [1, 2]);

@@ -49,8 +49,8 @@ use tempfile::TempDir;
 use tokio::runtime::Handle;
 
 use super::registry::Registry;
-use super::{BrokerState, Close, FetchSessions, topic_creator};
-use crate::cluster::{ControllerClient, MetadataCache, ProducerIds, Standing};
+use super::{BrokerState, CloseReason, FetchSessions, topic_creator};
+use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, NewProducerId, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
@@ -74,7 +74,7 @@ impl TestBroker {
     /// Must be called within a runtime.
     pub(super) fn new(image: MetadataImage, config: BrokerConfig) -> TestBroker {
         let broker = TestBroker::not_admitted(image, config);
-        broker.state.standing.set_unfenced(true);
+        broker.state.broker_status.set_unfenced(true);
         broker
     }
 
@@ -97,9 +97,13 @@ impl TestBroker {
         };
         directory.write_meta_properties(&properties).unwrap();
         let incarnation = IncarnationId(Uuid([9; 16]));
-        let standing = Arc::new(Standing::new(config.node_id, incarnation, Some("test-cluster".into())));
-        let controller =
-            ControllerClient::new(Handle::current(), standing.clone(), Vec::new(), raftsman_net::Security::Plaintext);
+        let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, Some("test-cluster".into())));
+        let controller = ControllerClient::new(
+            Handle::current(),
+            broker_status.clone(),
+            Vec::new(),
+            raftsman_net::Security::Plaintext,
+        );
         let link = Arc::new(controller.clone());
         let replicas = ReplicaManager::open(replicas, vec![directory], link, Handle::current()).unwrap();
         let metadata = MetadataCache::new(Arc::new(image));
@@ -134,7 +138,7 @@ impl TestBroker {
             fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
             quotas,
             config,
-            standing,
+            broker_status,
             metadata,
             producer_ids,
             controller,
@@ -158,12 +162,17 @@ impl TestBroker {
     }
 
     /// Sends a request in a version.
-    pub(super) async fn request<R: Request>(&self, request: &R, version: i16) -> Result<Reply, Close> {
+    pub(super) async fn request<R: Request>(&self, request: &R, version: i16) -> Result<Reply, CloseReason> {
         self.request_as("test", request, version).await
     }
 
     /// Sends a request with this client id.
-    pub(super) async fn request_as<R: Request>(&self, id: &str, request: &R, version: i16) -> Result<Reply, Close> {
+    pub(super) async fn request_as<R: Request>(
+        &self,
+        id: &str,
+        request: &R,
+        version: i16,
+    ) -> Result<Reply, CloseReason> {
         let header = RequestHeader {
             api_key: R::KEY.code(),
             api_version: version,
@@ -173,7 +182,7 @@ impl TestBroker {
         self.dispatch(encode_request(&header, request).unwrap().into_contiguous().slice(4..)).await
     }
 
-    async fn dispatch(&self, frame: Bytes) -> Result<Reply, Close> {
+    async fn dispatch(&self, frame: Bytes) -> Result<Reply, CloseReason> {
         let anonymous = raftsman_types::Caller::of(Principal::anonymous());
         let caller = raftsman_types::Caller { address: Some([127, 0, 0, 1].into()), ..anonymous };
         let dispatched = self.client.lock().dispatch(frame, &caller)?;
@@ -181,7 +190,7 @@ impl TestBroker {
     }
 
     /// Sends a request in a version and reads its answer.
-    pub(super) async fn ask<R: Request>(&self, request: &R, version: i16) -> Result<R::Response, Close> {
+    pub(super) async fn ask<R: Request>(&self, request: &R, version: i16) -> Result<R::Response, CloseReason> {
         let reply = self.request(request, version).await?;
         let frame = reply.frame.expect("an answer").into_contiguous().slice(4..);
         let (correlation_id, response) = decode_response::<R>(frame, version).unwrap();
@@ -190,7 +199,7 @@ impl TestBroker {
     }
 
     /// Sends a frame without its length prefix, and returns the answer's bytes.
-    pub(super) async fn send(&self, frame: Vec<u8>) -> Result<Vec<u8>, Close> {
+    pub(super) async fn send(&self, frame: Vec<u8>) -> Result<Vec<u8>, CloseReason> {
         Ok(self.dispatch(frame.into()).await?.frame.expect("an answer").into_contiguous().to_vec())
     }
 }

@@ -31,6 +31,6 @@ async fn before_it_is_in_its_cluster_a_broker_says_nothing_final() {
     assert!(broker.ask(&all, 9).await.is_err());
     assert!(broker.ask(&FindCoordinatorRequest::default(), 3).await.is_err());
 
-    broker.state.standing.set_unfenced(true);
+    broker.state.broker_status.set_unfenced(true);
     assert!(broker.ask(&all, 9).await.unwrap().topics.is_empty());
 }

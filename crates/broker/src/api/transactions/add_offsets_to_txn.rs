@@ -8,7 +8,7 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource, refusable};
 use crate::api::internal_topics;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on clients know PRODUCER_FENCED.
@@ -24,7 +24,7 @@ pub async fn handle(
     ctx: &Context,
     request: AddOffsetsToTxnRequest,
     version: i16,
-) -> Result<AddOffsetsToTxnResponse, Close> {
+) -> Result<AddOffsetsToTxnResponse, CloseReason> {
     let error = match add(ctx, request, version).await? {
         Ok(()) => ErrorCode::None,
         Err(error) => error,
@@ -33,7 +33,11 @@ pub async fn handle(
     Ok(AddOffsetsToTxnResponse { error_code, ..Default::default() })
 }
 
-async fn add(ctx: &Context, request: AddOffsetsToTxnRequest, version: i16) -> Result<Result<(), ErrorCode>, Close> {
+async fn add(
+    ctx: &Context,
+    request: AddOffsetsToTxnRequest,
+    version: i16,
+) -> Result<Result<(), ErrorCode>, CloseReason> {
     if !ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id)) {
         return Ok(Err(ErrorCode::GroupAuthorizationFailed));
     }
@@ -54,12 +58,12 @@ async fn add(ctx: &Context, request: AddOffsetsToTxnRequest, version: i16) -> Re
         verify_only: false,
         bumps_epoch: false,
     });
-    match ctx.state.transactions.ask(&ctx.asker(version), &asked).await {
+    match ctx.state.transactions.ask(&ctx.request_context(version), &asked).await {
         Reply::AddPartitions(outcomes) => Ok(match outcomes.first() {
             Some((_, ErrorCode::None)) => Ok(()),
             Some((_, error)) => Err(*error),
             None => Err(ErrorCode::UnknownServerError),
         }),
-        other => Err(Close::because(format!("the coordinator answered an AddOffsetsToTxn with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered an AddOffsetsToTxn with {other:?}"))),
     }
 }

@@ -15,7 +15,7 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, TopicId, is_internal_
 
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use crate::coordinator::has_partition;
 
 /// From this version on a request has several transactions, and only brokers may send it.
@@ -30,7 +30,7 @@ pub async fn handle(
     ctx: &Context,
     request: AddPartitionsToTxnRequest,
     version: i16,
-) -> Result<AddPartitionsToTxnResponse, Close> {
+) -> Result<AddPartitionsToTxnResponse, CloseReason> {
     if version < OF_BROKERS_FROM {
         let transaction = AddPartitionsToTxnTransaction {
             transactional_id: request.transactional_id,
@@ -47,7 +47,7 @@ pub async fn handle(
         return Ok(AddPartitionsToTxnResponse { error_code, ..Default::default() });
     }
     let added = request.transactions.into_iter().map(|transaction| add(ctx, transaction, version));
-    let results_by_transaction = join_all(added).await.into_iter().collect::<Result<_, Close>>()?;
+    let results_by_transaction = join_all(added).await.into_iter().collect::<Result<_, CloseReason>>()?;
     Ok(AddPartitionsToTxnResponse { results_by_transaction, ..Default::default() })
 }
 
@@ -55,7 +55,7 @@ async fn add(
     ctx: &Context,
     transaction: AddPartitionsToTxnTransaction,
     version: i16,
-) -> Result<AddPartitionsToTxnResult, Close> {
+) -> Result<AddPartitionsToTxnResult, CloseReason> {
     let transactional_id = transaction.transactional_id.clone();
     let partitions: Vec<Partition> = transaction.topics.iter().flat_map(partitions_of).collect();
     let outcomes = match refusals(ctx, &transaction, &partitions, version) {
@@ -72,10 +72,10 @@ async fn add(
                 verify_only: transaction.verify_only,
                 bumps_epoch: version >= OF_BROKERS_FROM,
             });
-            match ctx.state.transactions.ask(&ctx.asker(version), &asked).await {
+            match ctx.state.transactions.ask(&ctx.request_context(version), &asked).await {
                 Reply::AddPartitions(outcomes) => outcomes,
                 other => {
-                    return Err(Close::because(format!(
+                    return Err(CloseReason::because(format!(
                         "the coordinator answered an AddPartitionsToTxn with {other:?}"
                     )));
                 }

@@ -9,24 +9,24 @@ use raftsman_protocol::messages::describe_transactions::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// Topics that the client may not describe are left out.
 pub async fn handle(
     ctx: &Context,
     request: DescribeTransactionsRequest,
     version: i16,
-) -> Result<DescribeTransactionsResponse, Close> {
+) -> Result<DescribeTransactionsResponse, CloseReason> {
     let described = request.transactional_ids.into_iter().map(|id| describe(ctx, id, version));
-    let transaction_states = join_all(described).await.into_iter().collect::<Result<_, Close>>()?;
+    let transaction_states = join_all(described).await.into_iter().collect::<Result<_, CloseReason>>()?;
     Ok(DescribeTransactionsResponse { transaction_states, ..Default::default() })
 }
 
-async fn describe(ctx: &Context, transactional_id: Str, version: i16) -> Result<TransactionState, Close> {
+async fn describe(ctx: &Context, transactional_id: Str, version: i16) -> Result<TransactionState, CloseReason> {
     let is_allowed = ctx.is_authorized(Operation::Describe, Resource::TransactionalId(&transactional_id));
     let request = Request::Describe(transactional_id);
     let reply = if is_allowed {
-        ctx.state.transactions.ask(&ctx.asker(version), &request).await
+        ctx.state.transactions.ask(&ctx.request_context(version), &request).await
     } else {
         request.refusal(ErrorCode::TransactionalIdAuthorizationFailed)
     };
@@ -35,6 +35,6 @@ async fn describe(ctx: &Context, transactional_id: Str, version: i16) -> Result<
             described.topics.retain(|topic| ctx.permits(Operation::Describe, Resource::Topic(&topic.topic)));
             Ok(*described)
         }
-        other => Err(Close::because(format!("the coordinator answered a DescribeTransactions with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered a DescribeTransactions with {other:?}"))),
     }
 }

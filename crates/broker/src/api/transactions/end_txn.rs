@@ -5,7 +5,7 @@ use raftsman_protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 
 use super::errors::known_error;
 use crate::api::authorize::refusable;
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// From this version on clients know PRODUCER_FENCED.
 const FENCED_FROM: i16 = 2;
@@ -15,12 +15,12 @@ const ABORTABLE_FROM: i16 = 4;
 refusable!(EndTxnRequest, TransactionalId(transactional_id), EndTxnResponse {});
 
 /// Answers once the decision is committed. The markers are written after that.
-pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Result<EndTxnResponse, Close> {
-    match ctx.state.transactions.ask(&ctx.asker(version), &Request::EndTransaction(request)).await {
+pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Result<EndTxnResponse, CloseReason> {
+    match ctx.state.transactions.ask(&ctx.request_context(version), &Request::EndTransaction(request)).await {
         Reply::EndTransaction(mut response) => {
             response.error_code = known_error(response.error_code, version, FENCED_FROM, ABORTABLE_FROM);
             Ok(response)
         }
-        other => Err(Close::because(format!("the coordinator answered an EndTxn with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered an EndTxn with {other:?}"))),
     }
 }

@@ -7,7 +7,7 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// From this version on clients know PRODUCER_FENCED.
 const FENCED_FROM: i16 = 4;
@@ -20,7 +20,7 @@ pub async fn handle(
     ctx: &Context,
     request: InitProducerIdRequest,
     version: i16,
-) -> Result<InitProducerIdResponse, Close> {
+) -> Result<InitProducerIdResponse, CloseReason> {
     if request.transactional_id.is_some() {
         return transactional(ctx, request, version).await;
     }
@@ -44,7 +44,7 @@ async fn transactional(
     ctx: &Context,
     request: InitProducerIdRequest,
     version: i16,
-) -> Result<InitProducerIdResponse, Close> {
+) -> Result<InitProducerIdResponse, CloseReason> {
     let transactional_id = request.transactional_id.as_deref().unwrap_or_default();
     if !ctx.is_authorized(Operation::Write, Resource::TransactionalId(transactional_id)) {
         return Ok(refused(ErrorCode::TransactionalIdAuthorizationFailed));
@@ -57,12 +57,12 @@ async fn transactional(
     if !ctx.state.transactions.is_served() {
         return Ok(refused(ErrorCode::CoordinatorNotAvailable));
     }
-    match ctx.state.transactions.ask(&ctx.asker(version), &Request::InitProducerId(request)).await {
+    match ctx.state.transactions.ask(&ctx.request_context(version), &Request::InitProducerId(request)).await {
         Reply::InitProducerId(mut response) => {
             response.error_code = known_error(response.error_code, version, FENCED_FROM, ABORTABLE_FROM);
             Ok(response)
         }
-        other => Err(Close::because(format!("the coordinator answered an InitProducerId with {other:?}"))),
+        other => Err(CloseReason::because(format!("the coordinator answered an InitProducerId with {other:?}"))),
     }
 }
 

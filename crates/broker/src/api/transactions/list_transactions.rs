@@ -8,7 +8,7 @@ use raftsman_protocol::messages::list_transactions::{
 use raftsman_types::{ErrorCode, ProducerId};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 
 /// The states that a filter may name. Transactions are never in the last two here.
 const STATES: &[&str] = &[
@@ -27,7 +27,7 @@ pub async fn handle(
     ctx: &Context,
     request: ListTransactionsRequest,
     version: i16,
-) -> Result<ListTransactionsResponse, Close> {
+) -> Result<ListTransactionsResponse, CloseReason> {
     let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
     let Ok(pattern) = pattern.map(ClientPattern::of_ids).transpose() else {
         return Ok(refused(ErrorCode::InvalidRegularExpression));
@@ -42,7 +42,7 @@ pub async fn handle(
         producers: request.producer_id_filters.into_iter().map(ProducerId).collect(),
         open_longer_than_ms: Some(request.duration_filter).filter(|duration| *duration >= 0),
     };
-    let mut listed = match ctx.state.transactions.list(&ctx.asker(version), &filter).await {
+    let mut listed = match ctx.state.transactions.list(&ctx.request_context(version), &filter).await {
         Ok(listed) => listed,
         Err(error) => return Ok(refused(error)),
     };

@@ -11,7 +11,7 @@ use raftsman_protocol::messages::write_txn_markers::{
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, TopicId};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Close, Context};
+use crate::api::{CloseReason, Context};
 use crate::peers::Marker;
 
 /// From this `transaction.version` on, a marker has a higher epoch than the transaction's records.
@@ -22,7 +22,7 @@ pub async fn handle(
     ctx: &Context,
     request: WriteTxnMarkersRequest,
     _version: i16,
-) -> Result<WriteTxnMarkersResponse, Close> {
+) -> Result<WriteTxnMarkersResponse, CloseReason> {
     // A refusal names the right for administrators, because brokers have theirs.
     let is_authorized = ctx
         .is_authorized_by_either((Operation::ClusterAction, Resource::Cluster), (Operation::Alter, Resource::Cluster));

@@ -23,7 +23,7 @@ use tonic::{Code, Response, Status};
 use super::ControllerError;
 use super::directories::UnreportedDirectories;
 use super::search::{AttemptError, Controllers, Purpose, classify, max_reply_bytes};
-use crate::cluster::Standing;
+use crate::cluster::BrokerStatus;
 
 /// How long one controller may take before another one is asked.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,7 +41,7 @@ pub struct ControllerClient {
 
 struct Inner {
     runtime: Handle,
-    standing: Arc<Standing>,
+    broker_status: Arc<BrokerStatus>,
     controllers: Arc<Controllers>,
     /// Brokers that could not be reached, and when that was last reported.
     unreachable: Mutex<HashMap<BrokerId, Instant>>,
@@ -71,14 +71,14 @@ impl ControllerClient {
     /// A client that connects from `runtime` and first tries these controllers (host, port).
     pub fn new(
         runtime: Handle,
-        standing: Arc<Standing>,
+        broker_status: Arc<BrokerStatus>,
         endpoints: Vec<(String, u16)>,
         security: Security,
     ) -> ControllerClient {
         let controllers = Arc::new(Controllers::new(endpoints, security));
         let (unreachable, unreported_directories) = (Mutex::default(), UnreportedDirectories::default());
         ControllerClient {
-            inner: Arc::new(Inner { runtime, standing, controllers, unreachable, unreported_directories }),
+            inner: Arc::new(Inner { runtime, broker_status, controllers, unreachable, unreported_directories }),
         }
     }
 
@@ -86,8 +86,8 @@ impl ControllerClient {
         &self.inner.controllers
     }
 
-    pub(crate) fn standing(&self) -> &Arc<Standing> {
-        &self.inner.standing
+    pub(crate) fn broker_status(&self) -> &Arc<BrokerStatus> {
+        &self.inner.broker_status
     }
 
     pub(super) fn unreported_directories(&self) -> &UnreportedDirectories {
@@ -96,11 +96,11 @@ impl ControllerClient {
 
     /// Identifies this broker. It is the first field of every request.
     pub(crate) fn sender(&self) -> Sender {
-        let standing = &self.inner.standing;
+        let broker_status = &self.inner.broker_status;
         Sender {
-            cluster_id: standing.cluster_id().as_deref().unwrap_or_default().to_owned(),
-            broker_id: standing.node_id.0,
-            broker_epoch: standing.epoch().0,
+            cluster_id: broker_status.cluster_id().as_deref().unwrap_or_default().to_owned(),
+            broker_id: broker_status.node_id.0,
+            broker_epoch: broker_status.epoch().0,
         }
     }
 

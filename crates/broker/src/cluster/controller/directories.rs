@@ -57,10 +57,10 @@ impl ControllerClient {
                 unknown.wake.notified().await;
                 continue;
             }
-            let failed = self.standing().offline_directories();
+            let failed = self.broker_status().offline_directories();
             match self.assign_directories(request(self.sender(), &batch, &failed), TIMEOUT).await {
                 Ok(()) => {
-                    let now = self.standing().offline_directories();
+                    let now = self.broker_status().offline_directories();
                     unknown.said(&batch, &now.difference(&failed).copied().collect());
                 }
                 Err(error) => {

@@ -45,7 +45,7 @@ impl ControllerLink for ControllerClient {
     }
 
     fn directory_offline(&self, directory: DirectoryId) {
-        self.standing().directory_offline(directory);
+        self.broker_status().directory_offline(directory);
     }
 
     fn replica_is_in(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {

@@ -8,13 +8,13 @@ use raftsman_types::{BrokerId, IncarnationId, ProducerId};
 use tokio::runtime::Handle;
 
 use super::fake_controller::{FakeController, Script};
-use crate::cluster::{ControllerClient, ControllerError, ForwardOutcome, ProducerIds, Standing};
+use crate::cluster::{BrokerStatus, ControllerClient, ControllerError, ForwardOutcome, ProducerIds};
 
 const LONG: Duration = Duration::from_secs(20);
 
 pub(super) fn client(endpoints: Vec<(String, u16)>) -> ControllerClient {
-    let standing = Standing::new(BrokerId(1), IncarnationId::default(), None);
-    ControllerClient::new(Handle::current(), Arc::new(standing), endpoints, raftsman_net::Security::Plaintext)
+    let broker_status = BrokerStatus::new(BrokerId(1), IncarnationId::default(), None);
+    ControllerClient::new(Handle::current(), Arc::new(broker_status), endpoints, raftsman_net::Security::Plaintext)
 }
 
 /// Forwards a request and tells the version of the answer.

@@ -11,15 +11,17 @@ use tokio::sync::watch;
 
 use super::fake_controller::{FakeController, Script};
 use crate::cluster::session::DuplicateRefusals;
-use crate::cluster::{ControllerClient, MetadataCache, Registration, Session, SessionObserver, Standing, Status};
+use crate::cluster::{
+    BrokerStatus, ControllerClient, MetadataCache, Registration, Session, SessionObserver, StatusSnapshot,
+};
 use raftsman_replica::{HeartbeatAnswer, MissingReplicas};
 
 /// A broker's session without a broker.
 struct Running {
-    standing: Arc<Standing>,
+    broker_status: Arc<BrokerStatus>,
     cache: MetadataCache,
     epochs: Arc<Epochs>,
-    statuses: watch::Receiver<Status>,
+    statuses: watch::Receiver<StatusSnapshot>,
     wants_shutdown: watch::Sender<bool>,
     tasks: Vec<tokio::task::JoinHandle<()>>,
 }
@@ -69,10 +71,10 @@ impl Drop for Running {
 }
 
 fn run(controller: &FakeController) -> Running {
-    let standing = Arc::new(Standing::new(BrokerId(1), IncarnationId::default(), None));
+    let broker_status = Arc::new(BrokerStatus::new(BrokerId(1), IncarnationId::default(), None));
     let client = ControllerClient::new(
         Handle::current(),
-        standing.clone(),
+        broker_status.clone(),
         vec![controller.endpoint()],
         raftsman_net::Security::Plaintext,
     );
@@ -80,7 +82,7 @@ fn run(controller: &FakeController) -> Running {
     let (cache, epochs) = (MetadataCache::default(), Arc::new(Epochs::default()));
     let session = Session {
         client,
-        standing: standing.clone(),
+        broker_status: broker_status.clone(),
         cache: cache.clone(),
         registration: Registration {
             listeners: Vec::new(),
@@ -101,9 +103,9 @@ fn run(controller: &FakeController) -> Running {
         session_timeout: Duration::from_millis(200),
         wants_shutdown: wishes,
     };
-    let statuses = standing.status_changes();
+    let statuses = broker_status.status_changes();
     let tasks = vec![tokio::spawn(session.run())];
-    Running { standing, cache, epochs, statuses, wants_shutdown, tasks }
+    Running { broker_status, cache, epochs, statuses, wants_shutdown, tasks }
 }
 
 #[tokio::test]
@@ -112,7 +114,10 @@ async fn a_broker_registers_and_tells_how_far_its_metadata_is() {
     let controller = FakeController::start(Script { heartbeat: Some(fenced), ..Script::default() });
     let mut running = run(&controller);
     running.statuses.wait_for(|status| status.epoch != BrokerEpoch::NONE).await.unwrap();
-    assert_eq!((running.standing.epoch(), running.standing.cluster_id().as_deref()), (BrokerEpoch(5), Some("c")));
+    assert_eq!(
+        (running.broker_status.epoch(), running.broker_status.cluster_id().as_deref()),
+        (BrokerEpoch(5), Some("c"))
+    );
     running.epochs.answers.subscribe().wait_for(|answers| *answers > 0).await.unwrap();
     assert!(!running.statuses.borrow().unfenced);
     running.cache.publish(Arc::new(MetadataImage { version: 7, ..MetadataImage::default() }));
@@ -177,7 +182,7 @@ async fn a_failed_directory_is_told_at_once_and_left_out_of_the_next_registratio
     let controller = FakeController::start(Script::default());
     let mut running = run(&controller);
     running.statuses.wait_for(|status| status.epoch != BrokerEpoch::NONE).await.unwrap();
-    running.standing.directory_offline(DirectoryId(Uuid([3; 16])));
+    running.broker_status.directory_offline(DirectoryId(Uuid([3; 16])));
     controller.until(|s| s.heartbeats.last().is_some_and(|beat| beat.offline_directories.len() == 1)).await;
     controller.script(|script| {
         script.registration.broker_epoch = 9;

@@ -8,12 +8,12 @@ use tokio::sync::watch;
 
 use super::fake_controller::{FakeController, Script};
 use crate::cluster::controller::Controllers;
-use crate::cluster::{MetadataWatch, Standing};
+use crate::cluster::{BrokerStatus, MetadataWatch};
 
 fn follow(endpoints: Vec<(String, u16)>) -> (tokio::task::JoinHandle<String>, watch::Receiver<Arc<MetadataImage>>) {
-    let standing = Arc::new(Standing::new(BrokerId(1), IncarnationId::default(), None));
+    let broker_status = Arc::new(BrokerStatus::new(BrokerId(1), IncarnationId::default(), None));
     let (watch, images) =
-        MetadataWatch::new(Arc::new(Controllers::new(endpoints, raftsman_net::Security::Plaintext)), standing);
+        MetadataWatch::new(Arc::new(Controllers::new(endpoints, raftsman_net::Security::Plaintext)), broker_status);
     (tokio::spawn(watch.follow()), images)
 }
 
@@ -88,8 +88,8 @@ async fn a_controller_that_falls_behind_the_active_one_is_left() {
     let active = FakeController::start(Script { feeds: vec![vec![batch(1, 2)]], ..Script::default() });
     let controllers =
         Arc::new(Controllers::new(vec![cut_off.endpoint(), active.endpoint()], raftsman_net::Security::Plaintext));
-    let standing = Arc::new(Standing::new(BrokerId(1), IncarnationId::default(), None));
-    let (watch, mut images) = MetadataWatch::new(controllers.clone(), standing);
+    let broker_status = Arc::new(BrokerStatus::new(BrokerId(1), IncarnationId::default(), None));
+    let (watch, mut images) = MetadataWatch::new(controllers.clone(), broker_status);
     let following = tokio::spawn(watch.follow());
     images.wait_for(|image| image.version == 1).await.unwrap();
     controllers.answered(&active.address.to_string());

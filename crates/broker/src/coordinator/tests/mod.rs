@@ -32,7 +32,7 @@ use tokio::runtime::Handle;
 
 use super::batches::Limits;
 use super::runtime::RuntimeConfig;
-use super::{Asker, CoordinatorService, OFFSETS_TOPIC, batches};
+use super::{CoordinatorService, OFFSETS_TOPIC, RequestContext, batches};
 use raftsman_replica::{AppendError, TransactionMarker};
 
 const LIMITS: Limits = Limits { batch: 1 << 20, append: 1 << 30 };
@@ -96,8 +96,8 @@ impl Bench {
     }
 
     async fn ask(&self, request: &Request) -> Reply {
-        let asker = Asker { version: 3, client_id: "c".into(), client_host: "/127.0.0.1".into() };
-        self.service.ask(&asker, request).await
+        let request_context = RequestContext { version: 3, client_id: "c".into(), client_host: "/127.0.0.1".into() };
+        self.service.ask(&request_context, request).await
     }
 
     async fn commit(&self, offset: i64) -> ErrorCode {
@@ -242,9 +242,9 @@ async fn the_first_requests_wait_for_the_topic_and_for_its_load() {
         tokio::task::yield_now().await;
         bench.log.release_commits();
     };
-    let asker = Asker::this_broker();
+    let request_context = RequestContext::this_broker();
     let (fetched, (joined, _), (), (_, listed)) =
-        tokio::join!(early.fetch(), early.join(""), create, early.service.list_groups(&asker));
+        tokio::join!(early.fetch(), early.join(""), create, early.service.list_groups(&request_context));
     assert_eq!((fetched, joined, listed), (Ok(1), ErrorCode::None, ErrorCode::None));
 }
 
@@ -288,12 +288,13 @@ async fn offsets_are_refused_if_their_transaction_ended_while_its_coordinator_wa
     let producer = TransactionalProducer { id: ProducerId(3), epoch: ProducerEpoch(0) };
     let Request::OffsetCommit(offsets) = commit(5) else { panic!("another request") };
     let request = Request::TxnOffsetCommit(producer, offsets);
-    let asker = Asker { version: 3, client_id: "c".into(), client_host: "/127.0.0.1".into() };
+    let request_context = RequestContext { version: 3, client_id: "c".into(), client_host: "/127.0.0.1".into() };
     let late = bench.service.begin_verification(&request, producer.id).unwrap();
     bench.service.end_transaction(at, &marker(producer, false)).await.unwrap();
     let in_time = bench.service.begin_verification(&request, producer.id).unwrap();
     for (verification, expected) in [(late, ErrorCode::InvalidTxnState), (in_time, ErrorCode::None)] {
-        let Reply::OffsetCommit(reply) = bench.service.ask_verified(&asker, &request, &verification).await else {
+        let Reply::OffsetCommit(reply) = bench.service.ask_verified(&request_context, &request, &verification).await
+        else {
             panic!("another reply");
         };
         assert_eq!(ErrorCode::from_code(reply.topics[0].partitions[0].error_code), expected);
@@ -385,8 +386,8 @@ async fn losing_the_partition_answers_everyone() {
     assert!(matches!(bench.ask(&sync(&member)).await, Reply::SyncGroup(reply) if reply.error_code == 0));
     let service = bench.service.clone();
     let second = tokio::spawn(async move {
-        let asker = Asker { version: 3, client_id: "d".into(), client_host: "/127.0.0.1".into() };
-        service.ask(&asker, &join("")).await
+        let request_context = RequestContext { version: 3, client_id: "d".into(), client_host: "/127.0.0.1".into() };
+        service.ask(&request_context, &join("")).await
     });
     // The first member learns of the second as soon as that waits.
     let heartbeat =

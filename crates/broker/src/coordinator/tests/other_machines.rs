@@ -30,9 +30,9 @@ async fn run(runtime: &Runtime<Errands>, name: &'static str) -> Option<i32> {
 }
 
 async fn ask(runtime: &Runtime<Errands>, name: &str, request: &Request) -> Option<i32> {
-    let asker = Asker { version: 0, client_id: "c".into(), client_host: "/127.0.0.1".into() };
+    let request_context = RequestContext { version: 0, client_id: "c".into(), client_host: "/127.0.0.1".into() };
     loop {
-        let asked = runtime.driver_of(name).unwrap().ask(&asker, request);
+        let asked = runtime.driver_of(name).unwrap().ask(&request_context, request);
         let answer = match asked {
             Ok(answer) => answer,
             Err(receiver) => runtime.received(None, receiver).await,
@@ -141,7 +141,7 @@ async fn a_panic_is_survived_only_in_a_request_that_reads() {
         tokio::task::yield_now().await;
     }
     let answers = [Probing::PanicWhileReading, Probing::Read, Probing::Write]
-        .map(|request| driver.ask(&Asker::this_broker(), &request).unwrap());
+        .map(|request| driver.ask(&RequestContext::this_broker(), &request).unwrap());
     assert_eq!(answers, [Err(ErrorCode::UnknownServerError), Ok(true), Ok(false)]);
     runtime.shutdown();
 }

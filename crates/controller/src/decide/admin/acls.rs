@@ -33,7 +33,7 @@ pub(super) fn create_acls(
     let is_too_large =
         request.creations.len() > ACLS_MAX || request.creations.iter().map(text).sum::<usize>() > TEXT_BYTES_MAX;
     let admitted = admit(call, is_too_large);
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     let results = request.creations.iter().map(|creation| {
         let created = admitted.clone().and_then(|()| create(&mut draft, checked(creation)?, rng));
         let (error_code, error_message) = code_and_message(created.err());
@@ -55,10 +55,10 @@ pub(super) fn delete_acls(
     _rng: &mut impl Rng,
 ) -> Decision<DeleteAclsResponse> {
     let admitted = admit(call, request.filters.len() > ACLS_MAX);
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     let mut room = Room { acls: ACLS_MAX, text_bytes: TEXT_BYTES_MAX };
     let results = request.filters.iter().map(|filter| {
-        let found = admitted.clone().and_then(|()| matching(call.situation.image, filter, &mut room));
+        let found = admitted.clone().and_then(|()| matching(call.context.image, filter, &mut room));
         for &(id, _) in found.iter().flatten() {
             if draft.image().acls.get(id).is_some() {
                 draft.push(MetadataRecord::DeleteAcl { id });
@@ -81,7 +81,7 @@ pub(super) fn delete_acls(
 fn admit(call: &Call<'_>, is_too_large: bool) -> Result<(), RequestError> {
     if !call.is_authorized(Operation::Alter, Resource::Cluster) {
         Err(refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."))
-    } else if !call.situation.authorizer.is_configured() {
+    } else if !call.context.authorizer.is_configured() {
         Err(refusal(ErrorCode::SecurityDisabled, "No Authorizer is configured."))
     } else if is_too_large {
         Err(refusal(ErrorCode::PolicyViolation, "Unable to perform excessively large batch operation."))
@@ -96,7 +96,7 @@ fn lockout(call: &Call<'_>, draft: &Draft) -> Option<(i16, Option<Str>)> {
     const MESSAGE: &str = "Nodes do not log in and would be locked out. No DENY of ClusterAction may match them, and \
                            other ACLs of the cluster need this one: kafka-acls --add --allow-principal User:ANONYMOUS \
                            --operation ClusterAction --operation Describe --cluster";
-    let is_refused = call.situation.authorizer.would_lock_out_nodes(call.situation.image, draft.image());
+    let is_refused = call.context.authorizer.would_lock_out_nodes(call.context.image, draft.image());
     is_refused.then(|| (ErrorCode::PolicyViolation.code(), Some(MESSAGE.into())))
 }
 

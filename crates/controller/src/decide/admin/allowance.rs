@@ -20,7 +20,7 @@ impl Allowance {
     /// `strict_from` is the first version of the API that can be refused. A request that only
     /// validates has no limit.
     pub fn new(call: &Call<'_>, strict_from: i16, validate_only: bool) -> Allowance {
-        let balance = call.situation.mutations.filter(|_| !validate_only);
+        let balance = call.context.mutations.filter(|_| !validate_only);
         Allowance { balance, is_strict: call.version >= strict_from, has_refused: false }
     }
 

@@ -22,7 +22,7 @@ pub(super) fn alter_client_quotas(
     for entity in request.entries.iter().flat_map(entity_of) {
         *times.entry(entity).or_default() += 1;
     }
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     let mut entries = Vec::with_capacity(request.entries.len());
     for entry in &request.entries {
         let planned = match entity_of(entry) {

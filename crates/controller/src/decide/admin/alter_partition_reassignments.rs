@@ -28,7 +28,7 @@ pub(super) fn alter_partition_reassignments(
             ..Default::default()
         });
     }
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     let mut responses = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let partitions = draft.as_one_entry(|draft| {
@@ -60,12 +60,12 @@ fn alter(
     let unknown = |message| refusal(ErrorCode::UnknownTopicOrPartition, message);
     let topic = image.topic_by_name(name).ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
     let before = topic.partition(index).ok_or_else(|| unknown(format!("Unable to find partition {name}:{index}.")))?;
-    let may_lose = image.unclean_leader_election(name, call.situation.settings.unclean_leader_election);
+    let may_lose = image.unclean_leader_election(name, call.context.settings.unclean_leader_election);
     let after = match &wanted.replicas {
         None if !before.is_moving() => {
             return Err(refusal(ErrorCode::NoReassignmentInProgress, "No partition reassignment is in progress."));
         }
-        None => cancelled(call.situation, draft, (topic, index), before, may_lose).ok_or_else(|| {
+        None => cancelled(call.context, draft, (topic, index), before, may_lose).ok_or_else(|| {
             let message = format!(
                 "Unable to revert partition assignment for {name}:{index} because it would require an unclean leader election."
             );
@@ -81,7 +81,7 @@ fn alter(
                 let message = format!("The replication factor is changed from {factor} to {}", target.len());
                 return Err(refusal(ErrorCode::InvalidReplicationFactor, message));
             }
-            completed(call.situation, draft, (topic, index), started(image, topic, before, &target))
+            completed(call.context, draft, (topic, index), started(image, topic, before, &target))
         }
     };
     if let Some(change) = change_between(topic, index, before, &after) {

@@ -29,7 +29,7 @@ pub(super) fn alter_user_scram_credentials(
     request: &AlterUserScramCredentialsRequest,
     _rng: &mut impl Rng,
 ) -> Decision<AlterUserScramCredentialsResponse> {
-    let image = call.situation.image;
+    let image = call.context.image;
     let is_authorized = call.is_authorized(Operation::Alter, Resource::Cluster);
     let mut changes: BTreeMap<Str, Result<BTreeMap<i8, MetadataRecord>, RequestError>> = BTreeMap::new();
     let mut add = |user: &Str, mechanism: i8, change: &dyn Fn() -> Change| {

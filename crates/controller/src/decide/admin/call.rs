@@ -1,12 +1,12 @@
 use raftsman_metadata::{Operation, Resource, Right};
 use raftsman_types::Caller;
 
-use crate::decide::context::Situation;
+use crate::decide::context::DecisionContext;
 
 /// The situation, the caller and the API version of a forwarded request.
 #[derive(Clone, Copy)]
 pub(super) struct Call<'a> {
-    pub(super) situation: &'a Situation<'a>,
+    pub(super) context: &'a DecisionContext<'a>,
     pub(super) caller: &'a Caller,
     pub(super) version: i16,
     /// The rights that the API's line in the table states.
@@ -17,13 +17,13 @@ impl Call<'_> {
     /// Whether the caller has the right. A refusal is logged.
     pub(super) fn is_authorized(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.assert_stated(operation, resource);
-        self.situation.authorizer.is_authorized(self.situation.image, self.caller, operation, resource)
+        self.context.authorizer.is_authorized(self.context.image, self.caller, operation, resource)
     }
 
     /// Whether the caller has a right that it has not asked for. Nothing is logged.
     pub(super) fn permits(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.assert_stated(operation, resource);
-        self.situation.authorizer.permits(self.situation.image, self.caller, operation, resource)
+        self.context.authorizer.permits(self.context.image, self.caller, operation, resource)
     }
 
     /// Whether the caller has one of two rights. A refusal is logged for the second.
@@ -34,7 +34,7 @@ impl Call<'_> {
     ) -> bool {
         self.assert_stated(first.0, first.1);
         self.assert_stated(second.0, second.1);
-        self.situation.authorizer.is_authorized_by_either(self.situation.image, self.caller, first, second)
+        self.context.authorizer.is_authorized_by_either(self.context.image, self.caller, first, second)
     }
 
     fn assert_stated(&self, operation: Operation, resource: Resource<'_>) {

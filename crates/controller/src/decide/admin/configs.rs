@@ -18,7 +18,7 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use super::call::Call;
 use super::thread_counts::check_thread_count;
 use crate::decide::brokers::fencing::elect_leaderless;
-use crate::decide::context::{Decision, Draft, RequestError, Situation, refusal};
+use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, refusal};
 use crate::decide::partitions::election::{change_between, partitions_of, partitions_where};
 
 const MAX_VALUE_BYTES: usize = 32 * 1024;
@@ -79,21 +79,21 @@ pub(super) fn alter(
         let allowed = alterations.iter().zip(&resources).filter(|(_, resource)| resource.is_ok());
         warn_of_ineffective(call, allowed.map(|(alteration, _)| alteration));
     }
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     let mut outcomes = Vec::with_capacity(alterations.len());
     for (alteration, resource) in alterations.iter().zip(resources) {
         let is_repeated = times.get(&(alteration.resource_type, alteration.name)).is_some_and(|times| *times > 1);
         let planned = resource.and_then(|resource| match is_repeated {
             true => Err(refusal(ErrorCode::InvalidRequest, "Each resource must appear at most once.")),
-            false => Ok((plan(call.situation, draft.image(), &resource, alteration)?, resource)),
+            false => Ok((plan(call.context, draft.image(), &resource, alteration)?, resource)),
         });
         outcomes.push(match planned {
             Ok((after, resource)) if resource.resource_type == ConfigResourceType::Topic => {
-                draft.as_one_entry(|draft| carry_out(call.situation, draft, &resource, &after));
+                draft.as_one_entry(|draft| carry_out(call.context, draft, &resource, &after));
                 (ErrorCode::None, None)
             }
             Ok((after, resource)) => {
-                carry_out(call.situation, &mut draft, &resource, &after);
+                carry_out(call.context, &mut draft, &resource, &after);
                 (ErrorCode::None, None)
             }
             Err(error) => (error.code, Some(error.message.into())),
@@ -167,7 +167,7 @@ pub(super) fn check_size<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>)
 
 /// Computes a resource's settings after the change.
 fn plan(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     image: &MetadataImage,
     resource: &ConfigResource,
     alteration: &Alteration<'_>,
@@ -179,7 +179,7 @@ fn plan(
     for change in &alteration.changes {
         apply(image, resource, &mut after, change)?;
         if let (ConfigResourceType::Broker, Some(value)) = (resource.resource_type, change.value) {
-            check_thread_count(image, &situation.settings.file, resource, (change.key, value))?;
+            check_thread_count(image, &context.settings.file, resource, (change.key, value))?;
         }
     }
     let is_cluster = *resource == ConfigResource::cluster();
@@ -188,20 +188,20 @@ fn plan(
         return Err(invalid(resource, &InvalidConfig::MinInsyncReplicasNeeded));
     }
     if resource.resource_type == ConfigResourceType::Topic {
-        check_tiering(situation, image, &before, &after)?;
-        image.check_topic_settings(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
+        check_tiering(context, image, &before, &after)?;
+        image.check_topic_settings(&after, &context.settings.file).map_err(|error| invalid(resource, &error))?;
     }
     if resource.resource_type == ConfigResourceType::Broker {
         // As in Kafka, other broker settings may contradict each other until a topic uses them.
         let mut altered = image.clone();
         altered.configs.insert(resource.clone(), Arc::new(after.clone()));
-        let (broker, file) = (resource.name.parse().ok().map(BrokerId), &situation.settings.file);
+        let (broker, file) = (resource.name.parse().ok().map(BrokerId), &context.settings.file);
         let checked = altered.check_retention_defaults(broker, file, |name| before.get(name) != after.get(name));
         checked.map_err(|error| invalid(resource, &error))?;
         check_retention_unit(&altered, broker, file, |name| before.get(name) != after.get(name))?;
     }
     if resource.resource_type == ConfigResourceType::Group {
-        GroupSettings::check_together(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
+        GroupSettings::check_together(&after, &context.settings.file).map_err(|error| invalid(resource, &error))?;
     }
     check_size(after.iter().map(|(key, value)| (&**key, &**value)))?;
     Ok(after)
@@ -209,14 +209,14 @@ fn plan(
 
 /// Checks that tiered storage may be switched on or off for a topic (KIP-405, KIP-950).
 pub(super) fn check_tiering(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     image: &MetadataImage,
     before: &Settings,
     after: &Settings,
 ) -> Result<(), RequestError> {
     let is_tiered = |settings: &Settings| topic::REMOTE_STORAGE_ENABLE.set_in(settings) == Some(true);
     let message = match (is_tiered(before), is_tiered(after)) {
-        (_, true) if node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE.set_in(&situation.settings.file) != Some(true) => {
+        (_, true) if node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE.set_in(&context.settings.file) != Some(true) => {
             "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."
                 .to_owned()
         }
@@ -369,7 +369,7 @@ fn changed_list(present: &str, value: &str, kind: ChangeKind) -> String {
     list.join(",")
 }
 
-fn carry_out(situation: &Situation<'_>, draft: &mut Draft, resource: &ConfigResource, after: &Settings) {
+fn carry_out(context: &DecisionContext<'_>, draft: &mut Draft, resource: &ConfigResource, after: &Settings) {
     let before = draft.image().configs.get(resource).cloned().unwrap_or_default();
     let removed = before.keys().filter(|key| !after.contains_key(*key)).map(|key| (key.clone(), None));
     let set = after.iter().filter(|(key, value)| before.get(*key) != Some(*value));
@@ -399,7 +399,7 @@ fn carry_out(situation: &Situation<'_>, draft: &mut Draft, resource: &ConfigReso
     settings.into_iter().for_each(|setting| draft.push(setting));
     if changed(&[topic::UNCLEAN_LEADER_ELECTION_ENABLE.name()]) {
         let leaderless = concerned(draft.image(), resource, |p| p.leader.is_none());
-        elect_leaderless(situation, draft, leaderless);
+        elect_leaderless(context, draft, leaderless);
     }
     draft.may_split();
 }

@@ -32,7 +32,7 @@ pub(super) fn create_partitions(
     for topic in &request.topics {
         *times.entry(&topic.name).or_default() += 1;
     }
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     let mut room = MAX_PARTITIONS_PER_REQUEST;
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut results = Vec::with_capacity(request.topics.len());

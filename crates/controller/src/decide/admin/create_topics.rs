@@ -17,7 +17,7 @@ use super::allowance::Allowance;
 use super::call::Call;
 use super::configs::{check_size, check_tiering};
 use super::topic_sources;
-use crate::decide::context::{Decision, Draft, RequestError, Situation, refusal};
+use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, refusal};
 use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
 };
@@ -44,7 +44,7 @@ pub(super) fn create_topics(
     for topic in &request.topics {
         *times.entry(&topic.name).or_default() += 1;
     }
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     let mut room = MAX_PARTITIONS_PER_REQUEST;
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut topics = Vec::with_capacity(request.topics.len());
@@ -65,7 +65,7 @@ pub(super) fn create_topics(
                 let id = topic_sources::create(call, &mut draft, (topic, &source), (&mut room, &mut allowance), rng)?;
                 return Ok(result(call, draft.image(), topic, id, None));
             }
-            let plan = plan(call.situation, draft.image(), topic, &mut room, rng)?;
+            let plan = plan(call.context, draft.image(), topic, &mut room, rng)?;
             allowance.take(plan.replicas.len())?;
             Ok(draft.as_one_entry(|draft| carry_out(call, draft, topic, plan, rng)))
         });
@@ -138,14 +138,14 @@ fn result(
     CreatableTopicResult {
         num_partitions: partition_count,
         replication_factor,
-        configs: (call.version >= CONFIGS_FROM).then(|| configs_in_force(call.situation, image, name)),
+        configs: (call.version >= CONFIGS_FROM).then(|| configs_in_force(call.context, image, name)),
         ..created
     }
 }
 
-fn configs_in_force(situation: &Situation<'_>, image: &MetadataImage, name: &str) -> Vec<CreatableTopicConfigs> {
+fn configs_in_force(context: &DecisionContext<'_>, image: &MetadataImage, name: &str) -> Vec<CreatableTopicConfigs> {
     let in_force = image.listed_topic_keys(name).filter_map(|key| {
-        let layers = image.topic_setting_layers(name, key, None, &situation.settings.file);
+        let layers = image.topic_setting_layers(name, key, None, &context.settings.file);
         let layer = layers.first()?;
         Some(CreatableTopicConfigs {
             name: Str::from(key.name),
@@ -170,16 +170,16 @@ fn new_topic_id(image: &MetadataImage, rng: &mut impl Rng) -> TopicId {
 }
 
 pub(super) fn plan(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     image: &MetadataImage,
     topic: &CreatableTopic,
     room: &mut usize,
     rng: &mut impl Rng,
 ) -> Result<Plan, RequestError> {
     check_name(image, &topic.name)?;
-    let configs = check_configs(situation, image, topic)?;
+    let configs = check_configs(context, image, topic)?;
     let replicas = if topic.assignments.is_empty() {
-        place(situation, image, topic, *room, rng)?
+        place(context, image, topic, *room, rng)?
     } else {
         manual_assignment(image, topic, *room)?
     };
@@ -227,7 +227,7 @@ fn colliding_name(image: &MetadataImage, name: &str) -> Option<String> {
 }
 
 fn check_configs(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     image: &MetadataImage,
     topic: &CreatableTopic,
 ) -> Result<Settings, RequestError> {
@@ -246,22 +246,22 @@ fn check_configs(
     // As in Kafka, settings of the cluster do not cause a topic without its own settings to be
     // refused.
     if !configs.is_empty() {
-        check_tiering(situation, image, &Settings::new(), &configs)?;
-        image.check_topic_settings(&configs, &situation.settings.file).map_err(|error| invalid(error.to_string()))?;
+        check_tiering(context, image, &Settings::new(), &configs)?;
+        image.check_topic_settings(&configs, &context.settings.file).map_err(|error| invalid(error.to_string()))?;
     }
     check_size(configs.iter().map(|(key, value)| (&**key, &**value)))?;
     Ok(configs)
 }
 
 fn place(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     image: &MetadataImage,
     topic: &CreatableTopic,
     room: usize,
     rng: &mut impl Rng,
 ) -> Result<Vec<Vec<BrokerId>>, RequestError> {
     let partition_count = match topic.num_partitions {
-        -1 => situation.settings.num_partitions.max(1),
+        -1 => context.settings.num_partitions.max(1),
         count if count < 1 => {
             let message = "Number of partitions was set to an invalid non-positive value.";
             return Err(refusal(ErrorCode::InvalidPartitions, message));
@@ -269,7 +269,7 @@ fn place(
         count => count,
     };
     let replication_factor = match topic.replication_factor {
-        -1 => situation.settings.default_replication_factor.max(1),
+        -1 => context.settings.default_replication_factor.max(1),
         factor if factor < 1 => {
             let message = "Replication factor must be larger than 0, or -1 to use the default value.";
             return Err(refusal(ErrorCode::InvalidReplicationFactor, message));

@@ -16,7 +16,7 @@ use raftsman_types::{ErrorCode, Uuid, WallTime};
 use rand::{Rng, RngExt};
 
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, Situation};
+use crate::decide::context::{Decision, DecisionContext, Draft};
 
 /// Every user who can log in may ask for tokens, so their number and size are limited.
 const MAX_TOKENS: usize = 50_000;
@@ -58,7 +58,7 @@ pub(super) fn create(
         hmac: hmac.into(),
         ..Default::default()
     };
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     draft.push(MetadataRecord::SetDelegationToken(Arc::new(token)));
     draft.finish(response)
 }
@@ -69,7 +69,7 @@ fn issue(
     request: &CreateDelegationTokenRequest,
     rng: &mut impl Rng,
 ) -> Result<(DelegationToken, Vec<u8>), ErrorCode> {
-    let Situation { image, settings, wall_time: now, .. } = *call.situation;
+    let DecisionContext { image, settings, wall_time: now, .. } = *call.context;
     let requester = requester(call)?;
     let (owner_type, owner) = match request.owner_principal_name.as_deref() {
         None | Some("") => (USER, requester),
@@ -122,7 +122,7 @@ pub(super) fn renew(
     request: &RenewDelegationTokenRequest,
     _rng: &mut impl Rng,
 ) -> Decision<RenewDelegationTokenResponse> {
-    let period_ms = at_most(request.renew_period_ms, call.situation.settings.tokens.expiry_time_ms);
+    let period_ms = at_most(request.renew_period_ms, call.context.settings.tokens.expiry_time_ms);
     let changed = find(call, &request.hmac).and_then(|token| {
         check_valid(call, token)?;
         check_renewer(call, token)?;
@@ -144,7 +144,7 @@ pub(super) fn expire(
     let changed = find(call, &request.hmac).and_then(|token| {
         check_renewer(call, token)?;
         if request.expiry_time_period_ms < 0 {
-            return Ok((MetadataRecord::RemoveDelegationToken { digest: token.digest }, call.situation.wall_time));
+            return Ok((MetadataRecord::RemoveDelegationToken { digest: token.digest }, call.context.wall_time));
         }
         check_valid(call, token)?;
         Ok(expire_in(call, token, request.expiry_time_period_ms))
@@ -156,9 +156,9 @@ pub(super) fn expire(
     })
 }
 
-pub(in crate::decide) fn remove_expired_tokens(situation: &Situation<'_>) -> Decision<()> {
-    let mut draft = Draft::new(situation.image);
-    for token in situation.image.tokens.iter().filter(|token| token.has_expired(situation.wall_time)) {
+pub(in crate::decide) fn remove_expired_tokens(context: &DecisionContext<'_>) -> Decision<()> {
+    let mut draft = Draft::new(context.image);
+    for token in context.image.tokens.iter().filter(|token| token.has_expired(context.wall_time)) {
         draft.push(MetadataRecord::RemoveDelegationToken { digest: token.digest });
         draft.may_split();
     }
@@ -172,9 +172,9 @@ fn requester<'a>(call: &Call<'a>) -> Result<&'a str, ErrorCode> {
 
 /// The key, if the cluster can have tokens.
 fn key<'a>(call: &Call<'a>) -> Result<&'a TokenKey, ErrorCode> {
-    let key = call.situation.settings.tokens.key.as_ref().ok_or(ErrorCode::DelegationTokenAuthDisabled)?;
+    let key = call.context.settings.tokens.key.as_ref().ok_or(ErrorCode::DelegationTokenAuthDisabled)?;
     let any_token = MetadataRecord::SetDelegationToken(Arc::default());
-    call.situation.image.check_writable(&any_token).map_err(|_| ErrorCode::UnsupportedVersion)?;
+    call.context.image.check_writable(&any_token).map_err(|_| ErrorCode::UnsupportedVersion)?;
     Ok(key)
 }
 
@@ -182,13 +182,13 @@ fn key<'a>(call: &Call<'a>) -> Result<&'a TokenKey, ErrorCode> {
 fn find<'a>(call: &Call<'a>, hmac: &[u8]) -> Result<&'a DelegationToken, ErrorCode> {
     requester(call)?;
     let key = key(call)?;
-    let found = call.situation.image.tokens.get(&token_digest(hmac));
+    let found = call.context.image.tokens.get(&token_digest(hmac));
     let found = found.filter(|token| token_digest(&key.hmac(&token.id)) == token.digest);
     found.map(|token| &**token).ok_or(ErrorCode::DelegationTokenNotFound)
 }
 
 fn check_valid(call: &Call<'_>, token: &DelegationToken) -> Result<(), ErrorCode> {
-    if token.has_expired(call.situation.wall_time) { Err(ErrorCode::DelegationTokenExpired) } else { Ok(()) }
+    if token.has_expired(call.context.wall_time) { Err(ErrorCode::DelegationTokenExpired) } else { Ok(()) }
 }
 
 fn check_renewer(call: &Call<'_>, token: &DelegationToken) -> Result<(), ErrorCode> {
@@ -198,7 +198,7 @@ fn check_renewer(call: &Call<'_>, token: &DelegationToken) -> Result<(), ErrorCo
 }
 
 fn expire_in(call: &Call<'_>, token: &DelegationToken, period_ms: i64) -> (MetadataRecord, WallTime) {
-    let expires = after(call.situation.wall_time, period_ms).min(token.max_expires);
+    let expires = after(call.context.wall_time, period_ms).min(token.max_expires);
     (MetadataRecord::SetDelegationToken(Arc::new(DelegationToken { expires, ..token.clone() })), expires)
 }
 
@@ -206,7 +206,7 @@ fn expire_in(call: &Call<'_>, token: &DelegationToken, period_ms: i64) -> (Metad
 fn decided(call: &Call<'_>, changed: Result<(MetadataRecord, WallTime), ErrorCode>) -> Decision<(i16, i64)> {
     match changed {
         Ok((record, expires)) => {
-            let mut draft = Draft::new(call.situation.image);
+            let mut draft = Draft::new(call.context.image);
             draft.push(record);
             draft.finish((ErrorCode::None.code(), expires.0))
         }

@@ -29,7 +29,7 @@ pub(super) fn delete_topics(
     request: &DeleteTopicsRequest,
     _rng: &mut impl Rng,
 ) -> Decision<DeleteTopicsResponse> {
-    let image = call.situation.image;
+    let image = call.context.image;
     let by_name = |name: &Str| DeleteTopicState { name: Some(name.clone()), ..Default::default() };
     let topics: Vec<DeleteTopicState> = if call.version < TOPIC_IDS_FROM {
         request.topic_names.iter().map(by_name).collect()
@@ -50,7 +50,7 @@ pub(super) fn delete_topics(
         let found = found.and_then(|found| if seen.insert(found.id) { Ok(found) } else { Err(duplicate()) });
         responses.push(match found.and_then(|found| allowance.take(found.partitions.len()).map(|()| found)) {
             Ok(found) => {
-                deleted::delete(call.situation, &mut draft, found);
+                deleted::delete(call.context, &mut draft, found);
                 draft.may_split();
                 result(call, topic, ErrorCode::None, None)
             }
@@ -58,7 +58,7 @@ pub(super) fn delete_topics(
         });
     }
     if !seen.is_empty() {
-        deleted::expire(call.situation, &mut draft);
+        deleted::expire(call.context, &mut draft);
     }
     draft.finish(DeleteTopicsResponse { throttle_time_ms: allowance.throttle_time_ms(), responses })
 }
@@ -69,7 +69,7 @@ fn duplicate() -> RequestError {
 
 fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicImage>, RequestError> {
     let invalid = |message: &str| Err(refusal(ErrorCode::InvalidRequest, message));
-    if !call.situation.settings.delete_topic {
+    if !call.context.settings.delete_topic {
         let is_known = call.version >= DELETION_DISABLED_FROM;
         let code = if is_known { ErrorCode::TopicDeletionDisabled } else { ErrorCode::InvalidRequest };
         return Err(refusal(code, "Topic deletion is disabled: set delete.topic.enable=true on the controllers."));
@@ -79,7 +79,7 @@ fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicIm
         (None, true) => return invalid("Neither a topic's name nor its id was given."),
         _ => {}
     }
-    let found = named(call.situation.image, topic);
+    let found = named(call.context.image, topic);
     let name = topic.name.as_deref().or_else(|| found.map(|found| &*found.name));
     let is_allowed = |name| match (&topic.name, found) {
         (Some(_), Some(_)) => may(call, Operation::Delete, name) && may(call, Operation::Describe, name),
@@ -114,7 +114,7 @@ fn result(call: &Call<'_>, topic: &DeleteTopicState, code: ErrorCode, message: O
         call.permits(Operation::Delete, Resource::Cluster) || call.permits(Operation::Describe, Resource::Topic(name))
     };
     let hides_id = code == ErrorCode::TopicAuthorizationFailed && topic.name.is_some();
-    let known = named(call.situation.image, topic)
+    let known = named(call.context.image, topic)
         .filter(|known| code == ErrorCode::None || !hides_id && may_describe(&known.name));
     let name = topic.name.clone().or_else(|| known.map(|known| Str::copy_from(&known.name)));
     let known_id = known.map_or(topic.topic_id, |known| known.id.0);

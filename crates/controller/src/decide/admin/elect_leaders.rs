@@ -39,7 +39,7 @@ pub(super) fn elect_leaders(
         1 => ElectionType::Unclean,
         other => return refused(call, request, ErrorCode::InvalidRequest, &format!("Unknown election type {other}")),
     };
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     let results = match &request.topic_partitions {
         Some(topics) => topics
             .iter()
@@ -55,7 +55,7 @@ pub(super) fn elect_leaders(
 
 /// Elects in all partitions. Those that need no election are left out of the response.
 fn elect_everywhere(call: &Call<'_>, draft: &mut Draft, election_type: ElectionType) -> Vec<ReplicaElectionResult> {
-    let image = call.situation.image;
+    let image = call.context.image;
     let mut results = Vec::with_capacity(image.topic_ids.len());
     for (name, id) in &image.topic_ids {
         let partitions = image.topic(*id).into_iter().flat_map(|topic| topic.partitions.keys());
@@ -104,7 +104,7 @@ fn elect(
         return (ErrorCode::ElectionNotNeeded, Some(message.to_owned()));
     }
     let image = draft.image();
-    let election = Election { situation: call.situation, draft, acceptable: &|id| image.is_active(id) };
+    let election = Election { context: call.context, draft, acceptable: &|id| image.is_active(id) };
     let wanted = Target {
         isr: before.isr.clone(),
         leader: if election_type == ElectionType::Preferred { preferred } else { None },

@@ -46,7 +46,7 @@ use rand::Rng;
 
 use self::call::Call;
 pub(super) use self::delegation_tokens::remove_expired_tokens;
-use crate::decide::context::{BrokerReference, Decision, RequestError, Situation, check_sender};
+use crate::decide::context::{BrokerReference, Decision, DecisionContext, RequestError, check_sender};
 
 /// A client's request, with what the controller has to know about the client.
 #[derive(Debug, Clone, PartialEq)]
@@ -150,14 +150,14 @@ apis! {
 }
 
 pub(super) fn decide(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     forwarded: &Forwarded,
     rng: &mut impl Rng,
 ) -> Result<Decision<KafkaResponse>, RequestError> {
     if forwarded.sender.broker != BrokerId::NONE {
-        check_sender(situation.image, forwarded.sender)?;
+        check_sender(context.image, forwarded.sender)?;
     }
     let rights = forwarded.request.rights();
-    let call = Call { situation, caller: &forwarded.caller, version: forwarded.version, rights };
+    let call = Call { context, caller: &forwarded.caller, version: forwarded.version, rights };
     Ok(decide_one(&call, &forwarded.request, rng))
 }

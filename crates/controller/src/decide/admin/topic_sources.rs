@@ -59,7 +59,7 @@ pub(super) fn create(
     match source {
         TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, (room, allowance))?,
         TopicSource::Backup(restored) => {
-            let plan = plan(call.situation, draft.image(), topic, room, rng)?;
+            let plan = plan(call.context, draft.image(), topic, room, rng)?;
             check_restored(draft.image(), restored, &plan)?;
             allowance.take(plan.replicas.len())?;
             raise_to(draft, restored.next_producer_id)?;
@@ -101,13 +101,13 @@ fn undelete(
         }
         _ => error,
     })?;
-    check_tiering(call.situation, draft.image(), &Settings::new(), &kept.settings)?;
-    deleted::check_holders(call.situation, &kept)?;
+    check_tiering(call.context, draft.image(), &Settings::new(), &kept.settings)?;
+    deleted::check_holders(call.context, &kept)?;
     let partitions = kept.topic.partitions.len();
     check_limits(partitions, 1, *room)?;
     allowance.take(partitions)?;
     *room -= partitions;
-    draft.as_one_entry(|draft| deleted::bring_back(call.situation, draft, &kept, name.into()));
+    draft.as_one_entry(|draft| deleted::bring_back(call.context, draft, &kept, name.into()));
     Ok(())
 }
 

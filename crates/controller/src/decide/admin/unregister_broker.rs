@@ -24,12 +24,12 @@ pub(super) fn unregister_broker(
         return refused(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.".to_owned());
     }
     let broker = BrokerId(request.broker_id);
-    let Some(broker_epoch) = call.situation.image.broker_epoch(broker) else {
+    let Some(broker_epoch) = call.context.image.broker_epoch(broker) else {
         let message = format!("Broker ID {broker} is not currently registered");
         return refused(ErrorCode::BrokerIdNotRegistered, message);
     };
-    let mut draft = Draft::new(call.situation.image);
-    leave(call.situation, &mut draft, broker, Absence::Permanent);
+    let mut draft = Draft::new(call.context.image);
+    leave(call.context, &mut draft, broker, Absence::Permanent);
     draft.push(MetadataRecord::UnregisterBroker { broker, broker_epoch });
     draft.finish(UnregisterBrokerResponse { error_message: None, ..Default::default() })
 }

@@ -11,7 +11,7 @@ use rand::Rng;
 
 use super::call::Call;
 use super::configs::clear_elr;
-use crate::decide::context::{Decision, Draft, RequestError, Situation, refusal, unsupported};
+use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, refusal, unsupported};
 
 /// From this version on the request has an upgrade type. Earlier versions have a flag.
 const UPGRADE_TYPES_FROM: i16 = 1;
@@ -27,7 +27,7 @@ pub(super) fn update_features(
         let error = refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.");
         return Decision::unchanged(response(call, request, Some(error)));
     }
-    let mut draft = Draft::new(call.situation.image);
+    let mut draft = Draft::new(call.context.image);
     let mut named = BTreeSet::new();
     for update in &request.feature_updates {
         let checked = if named.insert(&update.feature) {
@@ -40,7 +40,7 @@ pub(super) fn update_features(
                 format!("The update failed for all features since the following feature had an error: {message}");
             return Decision::unchanged(response(call, request, Some(RequestError { code, message })));
         }
-        if call.situation.image.feature_level(&update.feature) != update.max_version_level {
+        if call.context.image.feature_level(&update.feature) != update.max_version_level {
             if &*update.feature == features::ELIGIBLE_LEADER_REPLICAS_VERSION {
                 // Replicas that were eligible under the earlier rule may not be under this one.
                 clear_elr(&mut draft, &ConfigResource::cluster());
@@ -56,7 +56,7 @@ pub(super) fn update_features(
 /// has to support the new level.
 fn check(call: &Call<'_>, update: &FeatureUpdateKey) -> Result<(), RequestError> {
     let (name, level, present) =
-        (&*update.feature, update.max_version_level, call.situation.image.feature_level(&update.feature));
+        (&*update.feature, update.max_version_level, call.context.image.feature_level(&update.feature));
     let invalid = |why: String| {
         let message = format!("Invalid update version {level} for feature {name}. {why}");
         Err(refusal(ErrorCode::InvalidUpdateVersion, message))
@@ -72,7 +72,7 @@ fn check(call: &Call<'_>, update: &FeatureUpdateKey) -> Result<(), RequestError>
     if level < 0 {
         return invalid("A feature version cannot be less than 0.".to_owned());
     }
-    if let Some(why) = not_supported(call.situation, name, level) {
+    if let Some(why) = not_supported(call.context, name, level) {
         return invalid(why);
     }
     if level < present && is_upgrade {
@@ -88,13 +88,13 @@ fn check(call: &Call<'_>, update: &FeatureUpdateKey) -> Result<(), RequestError>
     Ok(())
 }
 
-fn not_supported(situation: &Situation<'_>, name: &str, level: i16) -> Option<String> {
-    let image = situation.image;
+fn not_supported(context: &DecisionContext<'_>, name: &str, level: i16) -> Option<String> {
+    let image = context.image;
     let controller = image.controller.map_or(BrokerId::NONE, |(id, _)| id);
     let by_broker =
         |broker: &BrokerRegistration| unsupported(&format!("Broker {}", broker.id), &broker.features, name, level);
     unsupported(&format!("Local controller {controller}"), &features::supported(), name, level)
-        .or_else(|| situation.controllers.objection(image, name, level))
+        .or_else(|| context.controllers.objection(image, name, level))
         .or_else(|| image.brokers.values().find_map(|broker| by_broker(broker)))
 }
 

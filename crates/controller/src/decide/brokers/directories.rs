@@ -4,7 +4,7 @@ use raftsman_metadata::{MetadataRecord, PartitionImage};
 use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use super::fencing::elect_leaderless;
-use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender};
+use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 use crate::decide::partitions::election::{
     Election, Target, change_between, directory_of, is_in_missing_directory, partitions_where, without,
 };
@@ -28,21 +28,21 @@ pub struct DirectoryAssignment {
 /// works again after a restart. So the last leader remains recorded (KIP-966); otherwise a
 /// partition whose other replicas are gone could never get a leader again.
 pub(in crate::decide) fn offline(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     broker: BrokerReference,
     directories: &[DirectoryId],
 ) -> Result<Decision<()>, RequestError> {
-    check_sender(situation.image, broker)?;
+    check_sender(context.image, broker)?;
     let id = broker.broker;
-    let all_offline = situation.image.broker(id).is_some_and(|b| b.directories.iter().all(|d| directories.contains(d)));
+    let all_offline = context.image.broker(id).is_some_and(|b| b.directories.iter().all(|d| directories.contains(d)));
     let is_offline = |p: &PartitionImage| {
         directory_of(p, id).is_some_and(|directory| all_offline || directories.contains(&directory))
     };
     let in_use = |p: &PartitionImage| p.isr.contains(&id) || p.elr.contains(&id) || p.leader == Some(id);
-    let mut draft = Draft::new(situation.image);
-    for (topic, partition) in partitions_where(situation.image, |p| in_use(p) && is_offline(p)) {
+    let mut draft = Draft::new(context.image);
+    for (topic, partition) in partitions_where(context.image, |p| in_use(p) && is_offline(p)) {
         let Some(before) = topic.partition(partition) else { continue };
-        let after = withdrawn(situation, &draft, &topic, partition, before, broker);
+        let after = withdrawn(context, &draft, &topic, partition, before, broker);
         if let Some(change) = change_between(&topic, partition, before, &after) {
             draft.push(MetadataRecord::ChangePartition(change));
             draft.may_split();
@@ -55,13 +55,13 @@ pub(in crate::decide) fn offline(
 /// already failed are removed from ISR and ELR, in case the directory failed before they were
 /// recorded.
 pub(in crate::decide) fn assign(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     request: &AssignDirectories,
 ) -> Result<Decision<()>, RequestError> {
-    check_sender(situation.image, request.sender)?;
+    check_sender(context.image, request.sender)?;
     let id = request.sender.broker;
-    let is_online = |directory| situation.image.broker(id).is_some_and(|b| b.directories.contains(&directory));
-    let mut draft = Draft::new(situation.image);
+    let is_online = |directory| context.image.broker(id).is_some_and(|b| b.directories.contains(&directory));
+    let mut draft = Draft::new(context.image);
     for assignment in &request.assignments {
         for at in &assignment.partitions {
             // The topic may have been deleted, or the replica moved, since the message was sent.
@@ -69,10 +69,10 @@ pub(in crate::decide) fn assign(
             let Some(before) = topic.partition(at.partition) else { continue };
             let Some(index) = before.replicas.iter().position(|replica| *replica == id) else { continue };
             let mut after = match assignment.failed || !is_online(assignment.directory) {
-                true => withdrawn(situation, &draft, &topic, at.partition, before, request.sender),
+                true => withdrawn(context, &draft, &topic, at.partition, before, request.sender),
                 false => before.as_ref().clone(),
             };
-            if is_in_missing_directory(situation.image, before, id) {
+            if is_in_missing_directory(context.image, before, id) {
                 // This is another copy than the one that led.
                 after.last_known_leader.take_if(|leader| *leader == id);
             }
@@ -87,18 +87,18 @@ pub(in crate::decide) fn assign(
     }
     // The last leader can lead again once it is known that its replica is not in a failed
     // directory.
-    if situation.image.broker(id).is_some_and(|broker| !broker.offline_directories.is_empty()) {
+    if context.image.broker(id).is_some_and(|broker| !broker.offline_directories.is_empty()) {
         let is_placed =
             |p: &PartitionImage| directory_of(p, id).is_some_and(|directory| directory != DirectoryId::ZERO);
         let leaderless = partitions_where(draft.image(), |p| p.leader.is_none() && is_placed(p));
-        elect_leaderless(situation, &mut draft, leaderless);
+        elect_leaderless(context, &mut draft, leaderless);
     }
     Ok(draft.finish(()))
 }
 
 /// The partition after it has lost the replica of a broker that cannot access it.
 fn withdrawn(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     draft: &Draft,
     topic: &raftsman_metadata::TopicImage,
     partition: i32,
@@ -106,7 +106,7 @@ fn withdrawn(
     broker: BrokerReference,
 ) -> PartitionImage {
     let (id, image) = (broker.broker, draft.image());
-    let election = Election { situation, draft, acceptable: &|other| other != id && image.is_active(other) };
+    let election = Election { context, draft, acceptable: &|other| other != id && image.is_active(other) };
     let wanted = Target { isr: without(&before.isr, id), unsure: vec![id], ..Target::default() };
     let change = election.change_for(topic, partition, before, &wanted);
     change.map_or_else(|| before.clone(), |change| change.applied_to(before))

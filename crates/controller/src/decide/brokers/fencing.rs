@@ -5,17 +5,17 @@ use std::sync::Arc;
 use raftsman_metadata::{BrokerState, MetadataRecord, PartitionImage, TopicImage};
 use raftsman_types::BrokerId;
 
-use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender};
+use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 use crate::decide::partitions::election::{Election, Target, partitions_where, without};
 use crate::decide::partitions::rebalance::LEADERS_MOVED_AT_ONCE;
 
 /// Fences a dead broker: removes it from every ISR and moves its leaderships.
 pub(in crate::decide) fn fence(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     broker: BrokerReference,
 ) -> Result<Decision<()>, RequestError> {
     deactivate(
-        situation,
+        context,
         broker,
         |state| state != BrokerState::Fenced,
         |broker| MetadataRecord::FenceBroker { broker: broker.broker, broker_epoch: broker.broker_epoch },
@@ -26,34 +26,34 @@ pub(in crate::decide) fn fence(
 /// helps: if a partition that it holds up has enough other replicas in sync. Otherwise nothing
 /// would proceed without it either, and three nodes on one busy disk would fence each other.
 pub(in crate::decide) fn fence_stalled(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     broker: BrokerReference,
 ) -> Result<Decision<()>, RequestError> {
-    let image = situation.image;
+    let image = context.image;
     let is_held_up = |topic: &TopicImage, partition: &PartitionImage| {
         let others = partition.isr.iter().filter(|id| **id != broker.broker && image.is_active(**id)).count();
         partition.has_replica(broker.broker) && others >= image.min_insync_replicas(topic, partition)
     };
     let helps = image.topics.values().any(|topic| topic.partitions.values().any(|state| is_held_up(topic, state)));
-    if helps { fence(situation, broker) } else { Ok(Decision::unchanged(())) }
+    if helps { fence(context, broker) } else { Ok(Decision::unchanged(())) }
 }
 
 /// The next step of a broker's controlled shutdown, while the broker still serves. The last step
 /// does the same as fencing. If that would change many partitions, earlier steps move the
 /// leaderships: a partition is not served until its next leader has applied the whole step.
 pub(in crate::decide) fn controlled_shutdown(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     broker: BrokerReference,
 ) -> Result<Decision<()>, RequestError> {
-    let (image, id) = (situation.image, broker.broker);
-    let stays = |other: BrokerId| other != id && image.is_active(other) && !(situation.is_stopping)(other);
+    let (image, id) = (context.image, broker.broker);
+    let stays = |other: BrokerId| other != id && image.is_active(other) && !(context.is_stopping)(other);
     let mut movable = partitions_where(image, |p| p.isr.contains(&id));
     let is_large = movable.len() > LEADERS_MOVED_AT_ONCE;
     let can_move = |p: &PartitionImage| p.leader == Some(id) && p.isr.iter().any(|other| stays(*other));
     movable.retain(|(topic, index)| topic.partition(*index).is_some_and(|p| can_move(p)));
     if !is_large || movable.is_empty() || check_sender(image, broker).is_err() {
         return deactivate(
-            situation,
+            context,
             broker,
             |state| state == BrokerState::Unfenced,
             |broker| MetadataRecord::StartControlledShutdown { broker: id, broker_epoch: broker.broker_epoch },
@@ -62,7 +62,7 @@ pub(in crate::decide) fn controlled_shutdown(
     let mut draft = Draft::new(image);
     for (topic, partition) in movable.into_iter().take(LEADERS_MOVED_AT_ONCE) {
         let Some(before) = topic.partition(partition) else { continue };
-        let election = Election { situation, draft: &draft, acceptable: &stays };
+        let election = Election { context, draft: &draft, acceptable: &stays };
         let wanted = Target { isr: before.isr.clone(), ..Target::default() };
         if let Some(change) = election.change_for(&topic, partition, before, &wanted) {
             draft.push(MetadataRecord::ChangePartition(change));
@@ -75,16 +75,16 @@ pub(in crate::decide) fn controlled_shutdown(
 /// Changes the partitions first and the broker's state last. So no fenced broker is in an ISR,
 /// wherever the records are split into entries.
 fn deactivate(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     broker: BrokerReference,
     concerns: impl Fn(BrokerState) -> bool,
     last: impl Fn(BrokerReference) -> MetadataRecord,
 ) -> Result<Decision<()>, RequestError> {
-    check_sender(situation.image, broker)?;
-    let mut draft = Draft::new(situation.image);
-    let state = situation.image.broker(broker.broker).map(|registration| registration.state);
+    check_sender(context.image, broker)?;
+    let mut draft = Draft::new(context.image);
+    let state = context.image.broker(broker.broker).map(|registration| registration.state);
     if state.is_some_and(&concerns) {
-        leave(situation, &mut draft, broker.broker, Absence::Temporary);
+        leave(context, &mut draft, broker.broker, Absence::Temporary);
         draft.push(last(broker));
     }
     Ok(draft.finish(()))
@@ -100,14 +100,14 @@ pub(in crate::decide) enum Absence {
 }
 
 /// Takes a broker out of every ISR, and moves its leaderships.
-pub(in crate::decide) fn leave(situation: &Situation<'_>, draft: &mut Draft, broker: BrokerId, absence: Absence) {
+pub(in crate::decide) fn leave(context: &DecisionContext<'_>, draft: &mut Draft, broker: BrokerId, absence: Absence) {
     let unsure = if absence == Absence::Permanent { vec![broker] } else { Vec::new() };
     let counts_on_it = |p: &PartitionImage| p.isr.contains(&broker) || p.elr.iter().any(|id| unsure.contains(id));
     for (topic, partition) in partitions_where(draft.image(), counts_on_it) {
         let Some(before) = topic.partition(partition) else { continue };
         let wanted = Target { isr: without(&before.isr, broker), unsure: unsure.clone(), ..Target::default() };
         let image = draft.image();
-        let election = Election { situation, draft, acceptable: &|id| id != broker && image.is_active(id) };
+        let election = Election { context, draft, acceptable: &|id| id != broker && image.is_active(id) };
         if let Some(change) = election.change_for(&topic, partition, before, &wanted) {
             draft.push(MetadataRecord::ChangePartition(change));
             draft.may_split();
@@ -117,30 +117,30 @@ pub(in crate::decide) fn leave(situation: &Situation<'_>, draft: &mut Draft, bro
 
 /// Unfences a broker. It may lead again, at once where a partition has no leader.
 pub(in crate::decide) fn unfence(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     broker: BrokerReference,
 ) -> Result<Decision<()>, RequestError> {
-    check_sender(situation.image, broker)?;
-    let mut draft = Draft::new(situation.image);
-    let is_fenced = situation.image.broker(broker.broker).is_some_and(|b| b.state == BrokerState::Fenced);
+    check_sender(context.image, broker)?;
+    let mut draft = Draft::new(context.image);
+    let is_fenced = context.image.broker(broker.broker).is_some_and(|b| b.state == BrokerState::Fenced);
     if is_fenced {
         draft.push(MetadataRecord::UnfenceBroker { broker: broker.broker, broker_epoch: broker.broker_epoch });
         let waiting = partitions_where(draft.image(), |p| p.leader.is_none() && p.has_replica(broker.broker));
-        elect_leaderless(situation, &mut draft, waiting);
+        elect_leaderless(context, &mut draft, waiting);
     }
     Ok(draft.finish(()))
 }
 
 /// Elects leaders for these partitions, which have none, where that is possible now.
 pub(in crate::decide) fn elect_leaderless(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     draft: &mut Draft,
     leaderless: Vec<(Arc<TopicImage>, i32)>,
 ) {
     for (topic, partition) in leaderless {
         let Some(before) = topic.partition(partition) else { continue };
         let image = draft.image();
-        let election = Election { situation, draft, acceptable: &|id| image.is_active(id) };
+        let election = Election { context, draft, acceptable: &|id| image.is_active(id) };
         let wanted = Target { isr: before.isr.clone(), ..Target::default() };
         if let Some(change) = election.change_for(&topic, partition, before, &wanted) {
             draft.push(MetadataRecord::ChangePartition(change));

@@ -6,7 +6,7 @@ use raftsman_metadata::MetadataRecord;
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode};
 use rand::{Rng, RngExt};
 
-use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender, refusal};
+use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, refusal};
 
 const BLOCK: i32 = 1000;
 
@@ -28,20 +28,20 @@ pub struct ProducerIdBlock {
 }
 
 pub(in crate::decide) fn allocate(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     sender: BrokerReference,
     rng: &mut impl Rng,
 ) -> Result<Decision<ProducerIdBlock>, RequestError> {
-    check_sender(situation.image, sender)?;
-    let first_producer_id = match situation.image.next_producer_id {
+    check_sender(context.image, sender)?;
+    let first_producer_id = match context.image.next_producer_id {
         0 => rng.random_range(FIRST_IDS),
-        next if next < FIRST_IDS.start && situation.image.origin.is_some() => rng.random_range(FIRST_IDS),
+        next if next < FIRST_IDS.start && context.image.origin.is_some() => rng.random_range(FIRST_IDS),
         next => next.saturating_add(rng.random_range(SKIPPED_IDS)),
     };
     let Some(next_producer_id) = first_producer_id.checked_add(i64::from(BLOCK)) else {
         return Err(refusal(ErrorCode::UnknownServerError, "all producer ids are taken"));
     };
-    let mut draft = Draft::new(situation.image);
+    let mut draft = Draft::new(context.image);
     draft.push(MetadataRecord::AllocateProducerIds {
         broker: sender.broker,
         broker_epoch: sender.broker_epoch,

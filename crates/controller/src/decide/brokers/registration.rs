@@ -11,7 +11,7 @@ use raftsman_metadata::{
 use raftsman_settings::{node, topic};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition};
 
-use crate::decide::context::{Decision, Draft, Liveness, RequestError, Situation, refusal};
+use crate::decide::context::{Decision, DecisionContext, Draft, Liveness, RequestError, refusal};
 use crate::decide::partitions::deleted::held_by;
 use crate::decide::partitions::election::{
     Election, Target, change_between, directory_of, only_directory, partitions_where, without,
@@ -77,14 +77,14 @@ struct ReportedLosses {
 }
 
 pub(in crate::decide) fn register(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     request: &RegisterBroker,
 ) -> Result<Decision<Registered>, RequestError> {
-    let image = situation.image;
+    let image = context.image;
     let Some(cluster_id) = image.cluster_id.clone() else {
         return Err(refusal(ErrorCode::NotController, "the cluster is not formed yet: try again"));
     };
-    check(situation, request)?;
+    check(context, request)?;
     let present = image.broker(request.broker);
     if let Some(present) = present
         && *registration(request, Some(present), present.broker_epoch, present.state) == **present
@@ -97,7 +97,7 @@ pub(in crate::decide) fn register(
     let mut draft = Draft::new(image);
     first_min_insync_replicas(&mut draft, request);
     let present = present.map(|p| &**p);
-    withdraw_replicas(situation, &mut draft, request, present);
+    withdraw_replicas(context, &mut draft, request, present);
     let broker_epoch = BrokerEpoch(draft.next_version() as i64);
     let registration = registration(request, present, broker_epoch, BrokerState::Fenced);
     draft.push(MetadataRecord::RegisterBroker(registration));
@@ -145,11 +145,11 @@ fn known_directories(present: &BrokerRegistration) -> impl Iterator<Item = &Dire
     present.directories.iter().chain(&present.offline_directories)
 }
 
-fn check(situation: &Situation<'_>, request: &RegisterBroker) -> Result<(), RequestError> {
+fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), RequestError> {
     let id = request.broker;
-    if let Some(present) = situation.image.broker(id)
+    if let Some(present) = context.image.broker(id)
         && present.incarnation != request.incarnation
-        && may_be_another(present, request, (situation.liveness)(id))
+        && may_be_another(present, request, (context.liveness)(id))
     {
         let message = format!("another process is running as broker {id}: give each broker a node.id of its own");
         return Err(refusal(ErrorCode::DuplicateBrokerRegistration, message));
@@ -183,10 +183,10 @@ fn check(situation: &Situation<'_>, request: &RegisterBroker) -> Result<(), Requ
         return invalid(format!("the registration of broker {id} is larger than any broker's can be"));
     }
     // A broker may lack one of Kafka's features altogether: see `features::brokers_without`.
-    let kafkas = situation.image.features.iter().filter(|(name, _)| &***name != features::RAFTSMAN_METADATA_VERSION);
+    let kafkas = context.image.features.iter().filter(|(name, _)| &***name != features::RAFTSMAN_METADATA_VERSION);
     let unnamed = kafkas.map(|(name, level)| (Arc::clone(name), *level, *level));
     let supported: Vec<FeatureRange> = request.features.iter().cloned().chain(unnamed).collect();
-    features::check_supported(situation.image, &format!("broker {id}"), &supported)
+    features::check_supported(context.image, &format!("broker {id}"), &supported)
         .map_err(|message| refusal(ErrorCode::UnsupportedVersion, message))
 }
 
@@ -218,7 +218,7 @@ fn first_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
 /// records. Partitions that it led get another leader, or none until one is available, and always a
 /// new leader epoch: the broker never continues in an old one.
 fn withdraw_replicas(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     draft: &mut Draft,
     request: &RegisterBroker,
     present: Option<&BrokerRegistration>,
@@ -228,8 +228,8 @@ fn withdraw_replicas(
         damaged: request.damaged.iter().copied().collect(),
         missing: request.missing.iter().copied().collect(),
     };
-    let is_from_kafka = situation.image.origin.zip(present).is_some_and(|(origin, it)| origin.is_source_of(it));
-    for (topic, partition) in partitions_where(situation.image, |p| p.has_replica(id)) {
+    let is_from_kafka = context.image.origin.zip(present).is_some_and(|(origin, it)| origin.is_source_of(it));
+    for (topic, partition) in partitions_where(context.image, |p| p.has_replica(id)) {
         let Some(before) = topic.partition(partition) else { continue };
         let at = TopicIdPartition { topic_id: topic.id, partition };
         let replica_state = replica_state(request, &losses, at, present, before, is_from_kafka);
@@ -240,7 +240,7 @@ fn withdraw_replicas(
             ReplicaState::Lost => wanted.lost.push(id),
         }
         let image = draft.image();
-        let election = Election { situation, draft, acceptable: &|other| other != id && image.is_active(other) };
+        let election = Election { context, draft, acceptable: &|other| other != id && image.is_active(other) };
         let settled = election.change_for(&topic, partition, before, &wanted);
         let mut after = settled.as_ref().map_or_else(|| before.as_ref().clone(), |change| change.applied_to(before));
         record_directory(&mut after, request, &replica_state);
@@ -252,8 +252,8 @@ fn withdraw_replicas(
             draft.may_split();
         }
     }
-    for at in held_by(situation.image, id) {
-        let Some(state) = situation.image.deleted_partition(at) else { continue };
+    for at in held_by(context.image, id) {
+        let Some(state) = context.image.deleted_partition(at) else { continue };
         let is_dropped = match replica_state(request, &losses, at, present, state, is_from_kafka) {
             ReplicaState::Kept => false,
             // The last one stays, as the last known leader of a live partition does.

@@ -1,15 +1,15 @@
 //! What every decision works with: the situation it reads, the draft it writes, and refusals.
 
 mod controllers;
+mod decision_context;
 mod draft;
 mod refusal;
 mod settings;
-mod situation;
 
 pub use controllers::Controllers;
 pub(super) use controllers::unsupported;
+pub use decision_context::{DecisionContext, Liveness};
 pub(super) use draft::{Decision, Draft};
 pub use refusal::{BrokerReference, RequestError};
 pub(super) use refusal::{check_sender, refusal};
 pub use settings::{ClusterSettings, TokenSettings};
-pub use situation::{Liveness, Situation};

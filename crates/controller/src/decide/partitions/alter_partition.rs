@@ -10,7 +10,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, LeaderEpoch,
 
 use super::election::{Election, Target, change_between, directory_of};
 use super::reassignment::completed;
-use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender};
+use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 
 /// The most records with which one request raises leader epochs. Each raises an epoch by one, which
 /// is all that nodes of every release can replay. A replica asks again for the rest.
@@ -50,14 +50,14 @@ pub struct PartitionIsrResult {
 }
 
 pub(in crate::decide) fn alter_partition(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     request: &AlterPartition,
 ) -> Result<Decision<Vec<PartitionIsrResult>>, RequestError> {
-    check_sender(situation.image, request.sender)?;
-    let mut draft = Draft::new(situation.image);
+    check_sender(context.image, request.sender)?;
+    let mut draft = Draft::new(context.image);
     let mut errors = Vec::with_capacity(request.partitions.len());
     for wanted in &request.partitions {
-        errors.push(match alter_one(situation, &draft, request.sender, wanted) {
+        errors.push(match alter_one(context, &draft, request.sender, wanted) {
             Ok(change) => {
                 let times = epochs_missing(wanted).min(EPOCH_RECORDS_MAX / request.partitions.len()).max(1);
                 for change in change.iter().cycle().take(times) {
@@ -88,7 +88,7 @@ fn epochs_missing(wanted: &PartitionIsr) -> usize {
 }
 
 fn alter_one(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     draft: &Draft,
     sender: BrokerReference,
     wanted: &PartitionIsr,
@@ -101,12 +101,12 @@ fn alter_one(
         return Ok(Some(PartitionChange { topic_id, partition, bump_leader_epoch: true, ..Default::default() }));
     }
     check_epochs(sender.broker, before, wanted)?;
-    check_members(situation, image, sender, before, wanted)?;
+    check_members(context, image, sender, before, wanted)?;
     let isr: Vec<BrokerId> = wanted.new_isr.iter().map(|member| member.broker).collect();
     let is_same = isr.len() == before.isr.len() && isr.iter().all(|id| before.isr.contains(id));
     let isr = if is_same { before.isr.clone() } else { isr };
     let election = Election {
-        situation,
+        context,
         draft,
         // The leader was checked above. It may keep leading even during its controlled shutdown.
         acceptable: &|id| id == sender.broker,
@@ -116,7 +116,7 @@ fn alter_one(
     if wanted.recovered {
         after.recovery_state = RecoveryState::Recovered;
     }
-    let after = completed(situation, draft, (topic, wanted.at.partition), after);
+    let after = completed(context, draft, (topic, wanted.at.partition), after);
     Ok(change_between(topic, wanted.at.partition, before, &after))
 }
 
@@ -138,7 +138,7 @@ fn check_epochs(sender: BrokerId, before: &PartitionImage, wanted: &PartitionIsr
 }
 
 fn check_members(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     image: &MetadataImage,
     sender: BrokerReference,
     before: &PartitionImage,
@@ -166,7 +166,7 @@ fn check_members(
         image.broker(member.broker).is_some_and(|b| {
             b.broker_epoch == member.broker_epoch
                 && b.state == BrokerState::Unfenced
-                && !is_directory_offline(situation, b, before)
+                && !is_directory_offline(context, b, before)
         })
     };
     if members.iter().all(is_eligible) { Ok(()) } else { Err(ErrorCode::IneligibleReplica) }
@@ -174,11 +174,11 @@ fn check_members(
 
 /// Whether a broker has reported that the directory with its replica of a partition went offline.
 pub(super) fn is_directory_offline(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     broker: &BrokerRegistration,
     partition: &PartitionImage,
 ) -> bool {
-    let is_offline = |directory: &DirectoryId| (situation.is_offline)(broker.id, *directory);
+    let is_offline = |directory: &DirectoryId| (context.is_offline)(broker.id, *directory);
     // The broker may not have reported the replica's directory yet.
     let all_offline = !broker.directories.is_empty() && broker.directories.iter().all(is_offline);
     all_offline || directory_of(partition, broker.id).is_some_and(|directory| is_offline(&directory))

@@ -19,7 +19,7 @@ use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 
 use super::election::change_between;
 use super::reassignment::{cancelled, completed, remaining, started};
-use crate::decide::context::{Decision, Draft, Situation};
+use crate::decide::context::{Decision, DecisionContext, Draft};
 
 /// Partitions that the balancer moves at the same time.
 pub const MOVES_AT_ONCE: usize = 10;
@@ -127,20 +127,20 @@ pub fn settings_to_adopt<'a>(
 
 /// Cleans up after moves that have ended, and starts proposed ones. If the balancer is off, cancels
 /// its moves instead.
-pub(in crate::decide) fn balance(situation: &Situation<'_>, proposed: &[ProposedMove]) -> Decision<()> {
-    let mut draft = Draft::new(situation.image);
-    for (key, value) in settings_to_adopt(situation.image, &situation.settings.file) {
+pub(in crate::decide) fn balance(context: &DecisionContext<'_>, proposed: &[ProposedMove]) -> Decision<()> {
+    let mut draft = Draft::new(context.image);
+    for (key, value) in settings_to_adopt(context.image, &context.settings.file) {
         set(&mut draft, ConfigResource::cluster(), key, Some(value.clone()));
     }
     let BalancerSettings { is_enabled, moves: known } = draft.image().balancer();
     let mut moves = known.clone();
     moves.retain(|at| moving_state(draft.image(), at).is_some());
     if !is_enabled {
-        moves.retain(|at| !cancel(situation, &mut draft, at));
+        moves.retain(|at| !cancel(context, &mut draft, at));
     } else if is_fully_replicated(draft.image()) {
         let free = MOVES_AT_ONCE.saturating_sub(moves.len());
         for proposal in proposed.iter().take(free) {
-            moves.extend(start(situation, &mut draft, proposal));
+            moves.extend(start(context, &mut draft, proposal));
         }
     }
     for at in known.difference(&moves) {
@@ -155,7 +155,7 @@ pub(in crate::decide) fn balance(situation: &Situation<'_>, proposed: &[Proposed
 
 /// Starts a move, if the partition is still as it was planned with. Returns the partition unless
 /// the move has ended at once, as it does if only the order changes.
-fn start(situation: &Situation<'_>, draft: &mut Draft, proposal: &ProposedMove) -> Option<TopicPartition> {
+fn start(context: &DecisionContext<'_>, draft: &mut Draft, proposal: &ProposedMove) -> Option<TopicPartition> {
     let image = draft.image();
     let topic = image.topic(proposal.at.topic_id)?.clone();
     let (index, before) = (proposal.at.partition, topic.partition(proposal.at.partition)?);
@@ -165,7 +165,7 @@ fn start(situation: &Situation<'_>, draft: &mut Draft, proposal: &ProposedMove) 
         return None;
     }
     let after = started(image, &topic, before, &proposal.after);
-    let after = completed(situation, draft, (&topic, index), after);
+    let after = completed(context, draft, (&topic, index), after);
     let at = TopicPartition { topic: topic.name.clone(), partition: index };
     if after.is_moving() {
         limit(draft, &at, &before.replicas, &after.adding_replicas);
@@ -177,10 +177,10 @@ fn start(situation: &Situation<'_>, draft: &mut Draft, proposal: &ProposedMove) 
 
 /// Cancels a partition's move. Returns false if that is impossible, because the old replicas cannot
 /// lead.
-fn cancel(situation: &Situation<'_>, draft: &mut Draft, at: &TopicPartition) -> bool {
+fn cancel(context: &DecisionContext<'_>, draft: &mut Draft, at: &TopicPartition) -> bool {
     let Some(topic) = draft.image().topic_by_name(&at.topic).cloned() else { return true };
     let Some(before) = topic.partition(at.partition) else { return true };
-    let Some(after) = cancelled(situation, draft, (&topic, at.partition), before, false) else { return false };
+    let Some(after) = cancelled(context, draft, (&topic, at.partition), before, false) else { return false };
     if let Some(change) = change_between(&topic, at.partition, before, &after) {
         draft.push(MetadataRecord::ChangePartition(change));
     }

@@ -14,7 +14,7 @@ use raftsman_types::{BrokerId, DirectoryId, ErrorCode, PartitionEpoch, TopicId, 
 use super::alter_partition::is_directory_offline;
 use super::assignment::{MAX_PARTITIONS_PER_REQUEST, check_limits};
 use super::election::{Election, Target, directory_of, without};
-use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender, refusal};
+use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, refusal};
 
 /// Beyond these numbers the oldest deleted topics expire early.
 const KEPT_TOPICS_MAX: usize = 1_000;
@@ -34,9 +34,9 @@ pub struct ReportRemovals {
 }
 
 /// Deletes a topic, and keeps it if it can be brought back. Call [`expire`] after the last one.
-pub(in crate::decide) fn delete(situation: &Situation<'_>, draft: &mut Draft, topic: &TopicImage) {
-    let (topic_id, deleted_at) = (topic.id, situation.wall_time);
-    let retention_ms = situation.settings.deleted_topic_retention_ms;
+pub(in crate::decide) fn delete(context: &DecisionContext<'_>, draft: &mut Draft, topic: &TopicImage) {
+    let (topic_id, deleted_at) = (topic.id, context.wall_time);
+    let retention_ms = context.settings.deleted_topic_retention_ms;
     // It has to come back in one entry, like a new topic.
     let replication_factor = topic.partitions.values().map(|state| state.replicas.len()).max().unwrap_or(0);
     let fits = check_limits(topic.partitions.len(), replication_factor, MAX_PARTITIONS_PER_REQUEST).is_ok();
@@ -56,12 +56,12 @@ fn abandon_folder(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {
 }
 
 /// Forgets the deleted topics whose time is over, and the oldest ones while there are too many.
-pub(in crate::decide) fn expire(situation: &Situation<'_>, draft: &mut Draft) {
+pub(in crate::decide) fn expire(context: &DecisionContext<'_>, draft: &mut Draft) {
     let mut newest_first: Vec<_> = draft.image().deleted_topics.values().cloned().collect();
     newest_first.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
     let (mut topics, mut partitions) = (0, 0);
     for deleted in newest_first {
-        let is_over = deleted.expires_at <= situation.wall_time;
+        let is_over = deleted.expires_at <= context.wall_time;
         if !is_over {
             (topics, partitions) = (topics + 1, partitions + deleted.topic.partitions.len());
         }
@@ -75,24 +75,27 @@ pub(in crate::decide) fn expire(situation: &Situation<'_>, draft: &mut Draft) {
     }
 }
 
-pub(in crate::decide) fn expire_topics(situation: &Situation<'_>) -> Decision<()> {
-    let mut draft = Draft::new(situation.image);
-    expire(situation, &mut draft);
+pub(in crate::decide) fn expire_topics(context: &DecisionContext<'_>) -> Decision<()> {
+    let mut draft = Draft::new(context.image);
+    expire(context, &mut draft);
     draft.finish(())
 }
 
 /// The holders of a deleted partition that can serve it now.
-fn ready_holders(situation: &Situation<'_>, state: &PartitionImage) -> Vec<BrokerId> {
+fn ready_holders(context: &DecisionContext<'_>, state: &PartitionImage) -> Vec<BrokerId> {
     let is_ready = |id: &BrokerId| {
         let directory = directory_of(state, *id).unwrap_or(DirectoryId::ZERO);
-        let broker = situation.image.broker(*id).filter(|_| situation.image.is_active(*id));
-        broker.is_some_and(|broker| broker.reaches(directory) && !is_directory_offline(situation, broker, state))
+        let broker = context.image.broker(*id).filter(|_| context.image.is_active(*id));
+        broker.is_some_and(|broker| broker.reaches(directory) && !is_directory_offline(context, broker, state))
     };
     state.holders().into_iter().filter(is_ready).collect()
 }
 
 /// Checks that every partition of a deleted topic can get a leader that has all its records.
-pub(in crate::decide) fn check_holders(situation: &Situation<'_>, deleted: &DeletedTopic) -> Result<(), RequestError> {
+pub(in crate::decide) fn check_holders(
+    context: &DecisionContext<'_>,
+    deleted: &DeletedTopic,
+) -> Result<(), RequestError> {
     let name = &deleted.topic.name;
     if let Some(first) = deleted.lost_partitions().next() {
         let (lost, all) = (deleted.lost_partitions().count(), deleted.topic.partitions.len());
@@ -103,7 +106,7 @@ pub(in crate::decide) fn check_holders(situation: &Situation<'_>, deleted: &Dele
         );
         return Err(refusal(ErrorCode::InvalidRequest, message));
     }
-    let waiting = deleted.topic.partitions.iter().find(|(_, state)| ready_holders(situation, state).is_empty());
+    let waiting = deleted.topic.partitions.iter().find(|(_, state)| ready_holders(context, state).is_empty());
     let Some((index, state)) = waiting else { return Ok(()) };
     let holders: Vec<String> = state.holders().iter().map(BrokerId::to_string).collect();
     let message = format!(
@@ -117,7 +120,7 @@ pub(in crate::decide) fn check_holders(situation: &Situation<'_>, deleted: &Dele
 /// Brings back a topic that has passed [`check_holders`]. Only holders are in sync or eligible, and the
 /// old leader leads if it can: it may have records that were acknowledged with `acks=1`.
 pub(in crate::decide) fn bring_back(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     draft: &mut Draft,
     deleted: &DeletedTopic,
     name: Arc<str>,
@@ -139,11 +142,11 @@ pub(in crate::decide) fn bring_back(
     let Some(topic) = draft.image().topic(topic_id).cloned() else { return };
     // The elections raise both epochs.
     for ((index, before), old) in topic.partitions.iter().zip(deleted.topic.partitions.values()) {
-        let isr = ready_holders(situation, old);
-        let in_failed_directory = |id: &BrokerId| situation.image.is_active(*id) && !isr.contains(id);
+        let isr = ready_holders(context, old);
+        let in_failed_directory = |id: &BrokerId| context.image.is_active(*id) && !isr.contains(id);
         let unsure = old.holders().into_iter().filter(in_failed_directory).collect();
         let wanted = Target { leader: isr.first().copied(), isr, unsure, ..Target::default() };
-        let election = Election { situation, draft, acceptable: &|id| wanted.isr.contains(&id) };
+        let election = Election { context, draft, acceptable: &|id| wanted.isr.contains(&id) };
         if let Some(change) = election.change_for(&topic, *index, before, &wanted) {
             draft.push(MetadataRecord::ChangePartition(change));
         }
@@ -160,13 +163,13 @@ pub(in crate::decide) fn held_by(image: &MetadataImage, broker: BrokerId) -> BTr
 }
 
 pub(in crate::decide) fn report_removals(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     report: &ReportRemovals,
 ) -> Result<Decision<()>, RequestError> {
-    check_sender(situation.image, report.sender)?;
-    let mut draft = Draft::new(situation.image);
+    check_sender(context.image, report.sender)?;
+    let mut draft = Draft::new(context.image);
     for (at, epoch) in &report.lost {
-        if let Some(record) = after_loss(situation, &draft, report.sender.broker, *at, *epoch) {
+        if let Some(record) = after_loss(context, &draft, report.sender.broker, *at, *epoch) {
             draft.push(record);
             draft.may_split();
         }
@@ -181,7 +184,7 @@ pub(in crate::decide) fn report_removals(
 }
 
 fn after_loss(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     draft: &Draft,
     broker: BrokerId,
     at: TopicIdPartition,
@@ -193,7 +196,7 @@ fn after_loss(
         return state.holders().contains(&broker).then_some(MetadataRecord::DropHolder { at, broker });
     };
     // The topic came back before the loss was known.
-    let election = Election { situation, draft, acceptable: &|other| other != broker && image.is_active(other) };
+    let election = Election { context, draft, acceptable: &|other| other != broker && image.is_active(other) };
     let wanted = Target { isr: without(&state.isr, broker), lost: vec![broker], ..Target::default() };
     election.change_for(topic, at.partition, state, &wanted).map(MetadataRecord::ChangePartition)
 }

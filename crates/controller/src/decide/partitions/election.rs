@@ -7,7 +7,7 @@ use raftsman_metadata::{
 };
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 
-use crate::decide::context::{Draft, Liveness, Situation};
+use crate::decide::context::{DecisionContext, Draft, Liveness};
 
 /// The wanted leader and members of a partition. Whether they are possible is checked later.
 #[derive(Debug, Clone, Default)]
@@ -25,7 +25,7 @@ pub(in crate::decide) struct Target {
 
 /// The inputs of an election: the brokers that may lead, and the metadata.
 pub(in crate::decide) struct Election<'a> {
-    pub situation: &'a Situation<'a>,
+    pub context: &'a DecisionContext<'a>,
     /// The partitions and settings as decided so far.
     pub draft: &'a Draft,
     /// Whether a broker may become leader.
@@ -99,7 +99,7 @@ impl Election<'_> {
             self.elect_alone(topic, after, leader);
             return;
         }
-        let unclean_default = self.situation.settings.unclean_leader_election;
+        let unclean_default = self.context.settings.unclean_leader_election;
         let is_allowed = self.draft.image().unclean_leader_election(&topic.name, unclean_default);
         let is_awaited = before.leader.is_none() && after.elr.iter().chain(&last_known).any(|id| self.is_arriving(*id));
         let unclean = wanted.unclean || (is_allowed && !is_awaited);
@@ -122,14 +122,14 @@ impl Election<'_> {
     fn is_arriving(&self, id: BrokerId) -> bool {
         let image = self.draft.image();
         let Some((origin, broker)) = image.origin.zip(image.broker(id)) else { return false };
-        let is_starting = broker.state == BrokerState::Fenced && (self.situation.liveness)(id) != Liveness::Gone;
+        let is_starting = broker.state == BrokerState::Fenced && (self.context.liveness)(id) != Liveness::Gone;
         origin.is_source_of(broker) || is_starting
     }
 
     /// The best candidate to take over. The candidates come in the order of the assignment. One
     /// that is stopping is the last choice.
     fn successor(&self, candidates: impl Iterator<Item = BrokerId>) -> Option<BrokerId> {
-        candidates.min_by_key(|id| ((self.situation.is_stopping)(*id), self.rank(*id)))
+        candidates.min_by_key(|id| ((self.context.is_stopping)(*id), self.rank(*id)))
     }
 
     /// Orders candidates; the lowest is the best. Clients do not reconnect for several seconds to a
@@ -137,7 +137,7 @@ impl Election<'_> {
     /// and then the one that returned first. Otherwise the broker with the fewest leaderships is
     /// chosen.
     fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, usize) {
-        if (self.situation.is_just_back)(id) {
+        if (self.context.is_just_back)(id) {
             (true, self.draft.image().broker_epoch(id), 0)
         } else {
             (false, None, self.draft.leaderships(id))

@@ -9,7 +9,7 @@ use raftsman_metadata::{
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, Uuid};
 
 use super::election::{Election, Target};
-use crate::decide::context::{ClusterSettings, Controllers, Draft, Liveness, Situation};
+use crate::decide::context::{ClusterSettings, Controllers, DecisionContext, Draft, Liveness};
 
 fn ids(list: &[i32]) -> Vec<BrokerId> {
     list.iter().copied().map(BrokerId).collect()
@@ -76,7 +76,7 @@ fn check(case: &Case<'_>) {
     });
     let fit = ids(case.fit);
     let settings = ClusterSettings { unclean_leader_election: case.unclean, ..ClusterSettings::default() };
-    let situation = Situation {
+    let context = DecisionContext {
         authorizer: &raftsman_metadata::Authorizer::NONE,
         wall_time: raftsman_types::WallTime::default(),
         settings: &settings,
@@ -89,7 +89,7 @@ fn check(case: &Case<'_>) {
         mutations: None,
     };
     let draft = Draft::new(&image);
-    let election = Election { situation: &situation, draft: &draft, acceptable: &|broker| fit.contains(&broker) };
+    let election = Election { context: &context, draft: &draft, acceptable: &|broker| fit.contains(&broker) };
     let wanted = Target {
         isr: ids(case.isr),
         unsure: ids(case.unsure),

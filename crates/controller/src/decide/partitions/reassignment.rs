@@ -8,7 +8,7 @@ use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
 use raftsman_types::{BrokerId, DirectoryId};
 
 use super::election::{Election, Target, directory_of};
-use crate::decide::context::{Draft, Situation};
+use crate::decide::context::{DecisionContext, Draft};
 
 /// The replicas that a partition has once its current move is complete.
 pub(in crate::decide) fn remaining(state: &PartitionImage) -> Vec<BrokerId> {
@@ -49,7 +49,7 @@ pub(in crate::decide) fn new_directory(image: &MetadataImage, broker: BrokerId) 
 
 /// The partition with its move completed, if that is possible now; otherwise unchanged.
 pub(in crate::decide) fn completed(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     draft: &Draft,
     (topic, index): (&TopicImage, i32),
     state: PartitionImage,
@@ -64,19 +64,19 @@ pub(in crate::decide) fn completed(
     if in_sync_after < in_sync_before.min(staying).max(1) {
         return state;
     }
-    reduced(situation, draft, (topic, index), &state, &stays)
+    reduced(context, draft, (topic, index), &state, &stays)
 }
 
 /// The partition with only its original replicas. `None` if that would lose committed records and
 /// `may_lose` is false.
 pub(in crate::decide) fn cancelled(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     draft: &Draft,
     partition: (&TopicImage, i32),
     state: &PartitionImage,
     may_lose: bool,
 ) -> Option<PartitionImage> {
-    let after = reduced(situation, draft, partition, state, &|id| !state.adding_replicas.contains(id));
+    let after = reduced(context, draft, partition, state, &|id| !state.adding_replicas.contains(id));
     let is_complete = |id: &BrokerId| state.isr.contains(id) || state.elr.contains(id);
     let is_possible = match after.leader {
         Some(leader) => is_complete(&leader) || may_lose,
@@ -88,7 +88,7 @@ pub(in crate::decide) fn cancelled(
 /// The partition with only the replicas that stay. If the leader does not stay, another in-sync
 /// replica leads.
 fn reduced(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     draft: &Draft,
     (topic, index): (&TopicImage, i32),
     state: &PartitionImage,
@@ -106,7 +106,7 @@ fn reduced(
         ..state.clone()
     };
     let image = draft.image();
-    let election = Election { situation, draft, acceptable: &|id| image.is_active(id) || state.leader == Some(id) };
+    let election = Election { context, draft, acceptable: &|id| image.is_active(id) || state.leader == Some(id) };
     let wanted = Target { isr: reduced.isr.clone(), ..Target::default() };
     match election.change_for(topic, index, &reduced, &wanted) {
         Some(change) => PartitionImage {

@@ -3,7 +3,7 @@
 use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
 
 use super::election::{Election, Target, partitions_where};
-use crate::decide::context::{Decision, Draft, Situation};
+use crate::decide::context::{Decision, DecisionContext, Draft};
 
 /// The most leaderships that move in one step while their leaders still serve. The next step
 /// follows when all brokers have applied this one.
@@ -16,14 +16,14 @@ pub fn is_imbalanced(image: &MetadataImage, partition: &PartitionImage) -> bool 
         && partition.preferred_replica().is_some_and(|id| partition.isr.contains(&id) && image.is_active(id))
 }
 
-pub(in crate::decide) fn rebalance(situation: &Situation<'_>) -> Decision<()> {
-    let image = situation.image;
+pub(in crate::decide) fn rebalance(context: &DecisionContext<'_>) -> Decision<()> {
+    let image = context.image;
     let mut draft = Draft::new(image);
-    let stays = |p: &PartitionImage| p.preferred_replica().is_some_and(|id| !(situation.is_stopping)(id));
+    let stays = |p: &PartitionImage| p.preferred_replica().is_some_and(|id| !(context.is_stopping)(id));
     let imbalanced = partitions_where(image, |p| is_imbalanced(image, p) && stays(p));
     for (topic, partition) in imbalanced.into_iter().take(LEADERS_MOVED_AT_ONCE) {
         let Some(before) = topic.partition(partition) else { continue };
-        let election = Election { situation, draft: &draft, acceptable: &|id| image.is_active(id) };
+        let election = Election { context, draft: &draft, acceptable: &|id| image.is_active(id) };
         let wanted = Target { isr: before.isr.clone(), leader: before.preferred_replica(), ..Target::default() };
         if let Some(change) = election.change_for(&topic, partition, before, &wanted) {
             draft.push(MetadataRecord::ChangePartition(change));

@@ -10,7 +10,7 @@ use raftsman_metadata::{
 use raftsman_settings::topic::REMOTE_STORAGE_ENABLE;
 use raftsman_types::{BrokerId, ErrorCode};
 
-use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender};
+use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct AlterRemoteLogs {
@@ -20,11 +20,11 @@ pub struct AlterRemoteLogs {
 }
 
 pub(in crate::decide) fn alter(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     request: &AlterRemoteLogs,
 ) -> Result<Decision<Vec<ErrorCode>>, RequestError> {
-    check_sender(situation.image, request.sender)?;
-    let mut draft = Draft::new(situation.image);
+    check_sender(context.image, request.sender)?;
+    let mut draft = Draft::new(context.image);
     let results = request.requests.iter().map(|wanted| match alter_one(draft.image(), request.sender.broker, wanted) {
         Ok(record) => {
             record.into_iter().for_each(|record| draft.push(record));

@@ -13,7 +13,7 @@ use raftsman_rpc::{id_bytes, id_from_bytes};
 use raftsman_types::{BrokerId, DirectoryId};
 use tokio::sync::watch;
 
-use crate::raft::store::{GroupCommit, MetaStore, Write, seal, unseal};
+use crate::raft::kv::{GroupCommit, MetaStore, Write, seal, unseal};
 use crate::raft::types::RaftId;
 
 const MEMBER: &[u8] = b"mmember";

@@ -10,7 +10,7 @@ use prost::Message;
 use raftsman_rpc::raft as pb;
 
 use super::snapshot_file::SnapshotProgress;
-use crate::raft::store::{GroupCommit, MetaStore, Write, seal, seal_chunks, unseal, unseal_chunk};
+use crate::raft::kv::{GroupCommit, MetaStore, Write, seal, seal_chunks, unseal, unseal_chunk};
 use crate::raft::types::convert::{entry_from_pb, entry_to_pb, log_id_from_pb, log_id_to_pb, vote_from_pb, vote_to_pb};
 use crate::raft::types::{Entry, LogId, StorageError, StorageIOError, TypeConfig, Vote};
 

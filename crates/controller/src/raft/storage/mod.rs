@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 use raftsman_types::{BrokerId, DirectoryId};
 
-use crate::raft::store::{GroupCommit, MetaStore};
+use crate::raft::kv::{GroupCommit, MetaStore};
 use feed::MetadataFeed;
 use identity::{Identity, IdentityError};
 use log_store::LogStore;

@@ -18,7 +18,7 @@ use raftsman_rpc::controller::SnapshotPart;
 use raftsman_rpc::{metadata, raft as pb};
 use tokio::sync::watch;
 
-use crate::raft::store::crc32c;
+use crate::raft::kv::crc32c;
 use crate::raft::types::SnapshotMeta;
 use crate::raft::types::convert::{snapshot_meta_from_pb, snapshot_meta_to_pb};
 

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use super::log_store::{read_entries, write_entries};
 use super::shortage::shortage;
-use crate::raft::store::{MetaStore, SledStore, Write};
+use crate::raft::kv::{MetaStore, SledStore, Write};
 
 /// The size of log entries that are copied at a time.
 const COPIED_BYTES: usize = 256 << 10;
@@ -92,8 +92,8 @@ mod tests {
     use prost::Message;
 
     use super::*;
+    use crate::raft::kv::seal_pieces;
     use crate::raft::storage::log_store::log_key;
-    use crate::raft::store::seal_pieces;
     use crate::raft::types::convert::entry_to_pb;
     use crate::raft::types::{EncodedEntry, Entry, LogId};
 

@@ -16,7 +16,7 @@ use super::log_store::LogStore;
 use super::snapshot_file::SnapshotDirectory;
 use super::state_machine::StateMachine;
 use super::{OpenError, Storage};
-use crate::raft::store::{GroupCommit, MemoryStore, SledStore};
+use crate::raft::kv::{GroupCommit, MemoryStore, SledStore};
 use crate::raft::types::{Applied, EncodedEntry, Entry, LogId, StorageError, TypeConfig, Vote};
 
 const NODE: BrokerId = BrokerId(1);

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_controller::decide::{
-    self, AlterPartition, BrokerReference, ClusterSettings, Controllers, Forwarded, KafkaRequest, Liveness, Outcome,
-    PartitionIsr, RegisterBroker, Reply, Request, Situation,
+    self, AlterPartition, BrokerReference, ClusterSettings, Controllers, DecisionContext, Forwarded, KafkaRequest,
+    Liveness, Outcome, PartitionIsr, RegisterBroker, Reply, Request,
 };
 use raftsman_metadata::{
     Authorizer, Durability, EntryOutcome, Listener, MetadataEntry, MetadataImage, PartitionImage, features,
@@ -84,7 +84,7 @@ impl World {
             (false, true) => Liveness::Unheard,
             (false, false) => Liveness::Gone,
         };
-        let situation = Situation {
+        let context = DecisionContext {
             settings: &self.settings,
             authorizer: &self.authorizer,
             image: &self.image,
@@ -96,7 +96,7 @@ impl World {
             is_offline: &|broker, directory| self.offline.contains(&(broker, directory)),
             mutations: None,
         };
-        decide::decide(&situation, request, &mut self.rng)
+        decide::decide(&context, request, &mut self.rng)
     }
 
     /// Keeps track of failed directories, as the controller's sessions do.

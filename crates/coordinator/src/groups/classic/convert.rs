@@ -11,7 +11,7 @@ use super::join::refused_join;
 use super::sync::refused_sync;
 use super::{Group, Member, as_millis};
 use crate::groups::consumer_protocol::{self, Partitions};
-use crate::groups::{Reply, Turn};
+use crate::groups::{EventContext, Reply};
 
 impl Group {
     /// The members as those of a consumer group, each with its id and its partitions. The error
@@ -68,15 +68,15 @@ impl Group {
 
     /// Answers all waiting JoinGroup and SyncGroup requests with an error that makes members join
     /// again.
-    pub(crate) fn send_to_join(&mut self, turn: &mut Turn<'_>) {
+    pub(crate) fn send_to_join(&mut self, ctx: &mut EventContext<'_>) {
         for member in self.members.values_mut() {
             if let Some(awaiting) = member.awaiting_join.take() {
                 self.joined -= 1;
                 let reply = refused_join(awaiting.version, ErrorCode::RebalanceInProgress, member.id.clone());
-                turn.reply(awaiting.request, Reply::JoinGroup(reply));
+                ctx.reply(awaiting.request, Reply::JoinGroup(reply));
             }
             if let Some(request) = member.awaiting_sync.take() {
-                turn.reply(request, Reply::SyncGroup(refused_sync(ErrorCode::RebalanceInProgress)));
+                ctx.reply(request, Reply::SyncGroup(refused_sync(ErrorCode::RebalanceInProgress)));
             }
         }
     }

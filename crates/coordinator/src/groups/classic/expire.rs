@@ -1,15 +1,15 @@
 use raftsman_protocol::Str;
 
 use super::{Group, SHORTEST_WAIT};
-use crate::groups::{Timer, Turn};
+use crate::groups::{EventContext, Timer};
 use crate::runtime::Deadlines;
 use crate::{Client, Incident, Missed};
 
 impl Group {
     /// Handles a session's timer: removes the member, unless it has sent something since or waits
     /// for an answer.
-    pub(crate) fn session_timer_due(&mut self, turn: &mut Turn<'_>, member_id: &Str) {
-        let now = turn.now.monotonic;
+    pub(crate) fn session_timer_due(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
+        let now = ctx.now.monotonic;
         let Some(member) = self.members.get_mut(member_id) else { return };
         member.session_timer = None;
         let ends = if member.session_ends > now {
@@ -17,27 +17,27 @@ impl Group {
         } else if member.is_waiting() {
             now + member.session_timeout.max(SHORTEST_WAIT)
         } else {
-            self.expel(turn, member_id, Missed::Heartbeat);
-            self.rebalance_without_member(turn);
+            self.expel(ctx, member_id, Missed::Heartbeat);
+            self.rebalance_without_member(ctx);
             return;
         };
-        self.set_session(turn, member_id, ends);
+        self.set_session(ctx, member_id, ends);
     }
 
     /// Removes a member that has missed a deadline.
-    pub(super) fn expel(&mut self, turn: &mut Turn<'_>, member_id: &Str, missed: Missed) {
+    pub(super) fn expel(&mut self, ctx: &mut EventContext<'_>, member_id: &Str, missed: Missed) {
         let Some(member) = self.members.get(member_id) else { return };
         let timeout = if missed == Missed::Heartbeat { member.session_timeout } else { member.rebalance_timeout };
         let client =
             Client { member: member_id.clone(), client_id: member.client_id.clone(), host: member.client_host.clone() };
-        turn.report(Incident::Expelled { group: self.id.clone(), client, missed, timeout });
-        self.remove_member(turn, member_id);
+        ctx.report(Incident::Expelled { group: self.id.clone(), client, missed, timeout });
+        self.remove_member(ctx, member_id);
     }
 
     /// Forgets a member id that was handed out but not used in time.
-    pub(crate) fn pending_timer_due(&mut self, turn: &mut Turn<'_>, member_id: &Str) {
+    pub(crate) fn pending_timer_due(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
         self.pending.remove(member_id);
-        self.complete_join_if_all_joined(turn);
+        self.complete_join_if_all_joined(ctx);
     }
 
     /// Cancels all of the group's timers. The group is dropped next.

@@ -5,7 +5,7 @@ use raftsman_protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse
 use raftsman_types::{ErrorCode, MonotonicTime};
 
 use super::{Group, GroupState};
-use crate::groups::{Reply, Timer, Turn};
+use crate::groups::{EventContext, Reply, Timer};
 use crate::runtime::Origin;
 
 /// How long a new member may wait for its first join to complete. It cannot send heartbeats yet. A client that gives up and
@@ -14,16 +14,16 @@ const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl Group {
     /// Renews a member's session and tells it whether it has to join again.
-    pub(crate) fn heartbeat(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &HeartbeatRequest) {
+    pub(crate) fn heartbeat(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &HeartbeatRequest) {
         let error = match self.check_heartbeat(request) {
             Err(error) => error,
             Ok(answer) => {
-                self.touch(turn, &request.member_id);
+                self.touch(ctx, &request.member_id);
                 answer
             }
         };
         let reply = HeartbeatResponse { error_code: error.code(), ..HeartbeatResponse::default() };
-        turn.reply(origin.request, Reply::Heartbeat(reply));
+        ctx.reply(origin.request, Reply::Heartbeat(reply));
     }
 
     fn check_heartbeat(&self, request: &HeartbeatRequest) -> Result<ErrorCode, ErrorCode> {
@@ -37,34 +37,34 @@ impl Group {
     }
 
     /// Renews a member's session.
-    pub(crate) fn touch(&mut self, turn: &mut Turn<'_>, member_id: &str) {
+    pub(crate) fn touch(&mut self, ctx: &mut EventContext<'_>, member_id: &str) {
         let Some((id, member)) = self.members.get_key_value(member_id) else { return };
         let lasts = if member.is_new { NEW_MEMBER_JOIN_TIMEOUT } else { member.session_timeout };
-        let (id, ends) = (id.clone(), turn.now.monotonic + lasts);
-        self.set_session(turn, &id, ends);
+        let (id, ends) = (id.clone(), ctx.now.monotonic + lasts);
+        self.set_session(ctx, &id, ends);
     }
 
     /// Sets the end of a session. The timer is only moved if it would otherwise fire too late.
-    pub(super) fn set_session(&mut self, turn: &mut Turn<'_>, member_id: &Str, ends: MonotonicTime) {
+    pub(super) fn set_session(&mut self, ctx: &mut EventContext<'_>, member_id: &Str, ends: MonotonicTime) {
         let Some(member) = self.members.get_mut(member_id) else { return };
         member.session_ends = ends;
         if member.session_timer.is_some_and(|entry| entry <= ends) {
             return;
         }
         if let Some(late) = member.session_timer.replace(ends) {
-            turn.deadlines.cancel(late, &self.id, Timer::Session(member_id.clone()));
+            ctx.deadlines.cancel(late, &self.id, Timer::Session(member_id.clone()));
         }
-        turn.deadlines.set(ends, &self.id, Timer::Session(member_id.clone()));
+        ctx.deadlines.set(ends, &self.id, Timer::Session(member_id.clone()));
     }
 
     pub(super) fn cancel_session(
         &self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         member_id: &Str,
         session_timer: &mut Option<MonotonicTime>,
     ) {
         if let Some(entry) = session_timer.take() {
-            turn.deadlines.cancel(entry, &self.id, Timer::Session(member_id.clone()));
+            ctx.deadlines.cancel(entry, &self.id, Timer::Session(member_id.clone()));
         }
     }
 }

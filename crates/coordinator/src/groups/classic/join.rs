@@ -7,7 +7,7 @@ use raftsman_types::ErrorCode;
 
 use super::member::{AwaitingJoin, owned_protocols};
 use super::{Group, GroupState, Member};
-use crate::groups::{Reply, Timer, Turn};
+use crate::groups::{EventContext, Reply, Timer};
 use crate::runtime::Origin;
 
 /// The first version whose clients take a member id from an error and join again with it (KIP-394).
@@ -21,44 +21,47 @@ pub(super) struct JoinRefusal {
 
 impl Group {
     /// Lets a member join, or join again. `random` makes its id if it has none.
-    pub(crate) fn join(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &JoinGroupRequest, random: u128) {
-        if let Err(refusal) = self.admit(turn, origin, request, random) {
-            turn.reply(
-                origin.request,
-                Reply::JoinGroup(refused_join(origin.version, refusal.error, refusal.member_id)),
-            );
+    pub(crate) fn join(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        origin: &Origin,
+        request: &JoinGroupRequest,
+        random: u128,
+    ) {
+        if let Err(refusal) = self.admit(ctx, origin, request, random) {
+            ctx.reply(origin.request, Reply::JoinGroup(refused_join(origin.version, refusal.error, refusal.member_id)));
         }
     }
 
     fn admit(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &JoinGroupRequest,
         random: u128,
     ) -> Result<(), JoinRefusal> {
         let refuse = |error| JoinRefusal { error, member_id: request.member_id.clone() };
-        if !self.has_room(request, turn.config.max_size) {
-            self.forget_pending(turn, &request.member_id);
+        if !self.has_room(request, ctx.config.max_size) {
+            self.forget_pending(ctx, &request.member_id);
             return Err(JoinRefusal { error: ErrorCode::GroupMaxSizeReached, member_id: Str::default() });
         }
         if !self.supports(request) {
             return Err(refuse(ErrorCode::InconsistentGroupProtocol));
         }
         if request.member_id.is_empty() {
-            return self.admit_new(turn, origin, request, random);
+            return self.admit_new(ctx, origin, request, random);
         }
         if self.pending.contains_key(&request.member_id) {
             if request.group_instance_id.is_some() {
                 // Ids are only handed out to dynamic members; a static one never waits for its own.
                 return Err(refuse(ErrorCode::UnknownMemberId));
             }
-            self.forget_pending(turn, &request.member_id);
-            self.add_member(turn, request.member_id.detached(), origin, request);
+            self.forget_pending(ctx, &request.member_id);
+            self.add_member(ctx, request.member_id.detached(), origin, request);
             return Ok(());
         }
         self.check_member(&request.member_id, request.group_instance_id.as_ref()).map_err(refuse)?;
-        self.join_again(turn, origin, request).map_err(refuse)
+        self.join_again(ctx, origin, request).map_err(refuse)
     }
 
     /// Whether `group.max.size` (KIP-389) leaves room for the member.
@@ -85,7 +88,7 @@ impl Group {
 
     fn admit_new(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &JoinGroupRequest,
         random: u128,
@@ -93,25 +96,25 @@ impl Group {
         if let Some(instance) = &request.group_instance_id {
             let member_id = new_member_id(instance, random);
             match self.static_members.get(instance).cloned() {
-                Some(old_id) => self.replace_static_member(turn, origin, request, &old_id, member_id),
-                None => self.add_member(turn, member_id, origin, request),
+                Some(old_id) => self.replace_static_member(ctx, origin, request, &old_id, member_id),
+                None => self.add_member(ctx, member_id, origin, request),
             }
             return Ok(());
         }
         let member_id = new_member_id(&origin.client_id, random);
         if origin.version < MEMBER_ID_REQUIRED_FROM {
-            self.add_member(turn, member_id, origin, request);
+            self.add_member(ctx, member_id, origin, request);
             return Ok(());
         }
-        let until = turn.now.monotonic + super::member::millis(request.session_timeout_ms);
-        turn.deadlines.set(until, &self.id, Timer::Pending(member_id.clone()));
+        let until = ctx.now.monotonic + super::member::millis(request.session_timeout_ms);
+        ctx.deadlines.set(until, &self.id, Timer::Pending(member_id.clone()));
         self.pending.insert(member_id.clone(), until);
         Err(JoinRefusal { error: ErrorCode::MemberIdRequired, member_id })
     }
 
     fn join_again(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &JoinGroupRequest,
     ) -> Result<(), ErrorCode> {
@@ -126,18 +129,18 @@ impl Group {
             GroupState::Stable => !unchanged || self.is_leader(&request.member_id),
         };
         if starts_rebalance {
-            self.await_join(turn, origin, request);
-            self.rebalance(turn);
+            self.await_join(ctx, origin, request);
+            self.rebalance(ctx);
         } else {
-            self.touch(turn, &request.member_id);
+            self.touch(ctx, &request.member_id);
             let reply = self.joined_reply(&request.member_id, origin.version);
-            turn.reply(origin.request, Reply::JoinGroup(reply));
+            ctx.reply(origin.request, Reply::JoinGroup(reply));
         }
         Ok(())
     }
 
-    fn add_member(&mut self, turn: &mut Turn<'_>, id: Str, origin: &Origin, request: &JoinGroupRequest) {
-        let mut member = Member::joining(id.clone(), origin, request, turn.now.monotonic);
+    fn add_member(&mut self, ctx: &mut EventContext<'_>, id: Str, origin: &Origin, request: &JoinGroupRequest) {
+        let mut member = Member::joining(id.clone(), origin, request, ctx.now.monotonic);
         member.awaiting_join = Some(AwaitingJoin { request: origin.request, version: origin.version });
         if self.members.is_empty() {
             self.protocol_type = Some(request.protocol_type.detached());
@@ -146,9 +149,9 @@ impl Group {
             self.leader = Some(id.clone());
         }
         self.insert_member(member);
-        self.touch(turn, &id);
-        self.extend_initial_delay(turn.now.monotonic);
-        self.rebalance(turn);
+        self.touch(ctx, &id);
+        self.extend_initial_delay(ctx.now.monotonic);
+        self.rebalance(ctx);
     }
 
     /// Adds a member to all indexes.
@@ -173,7 +176,7 @@ impl Group {
     }
 
     /// Updates a known member from its request, which is answered at the end of the join phase.
-    pub(super) fn await_join(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &JoinGroupRequest) {
+    pub(super) fn await_join(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &JoinGroupRequest) {
         let Some(mut member) = self.members.remove(&request.member_id) else { return };
         self.count_protocols(&member.protocols, false);
         member.take_timeouts(request);
@@ -183,16 +186,16 @@ impl Group {
             // The member asked again on another connection. The first request is answered so that its client may retry.
             self.joined -= 1;
             let reply = refused_join(earlier.version, ErrorCode::RebalanceInProgress, member.id.clone());
-            turn.reply(earlier.request, Reply::JoinGroup(reply));
+            ctx.reply(earlier.request, Reply::JoinGroup(reply));
         }
         self.insert_member(member);
-        self.touch(turn, &request.member_id);
+        self.touch(ctx, &request.member_id);
     }
 
     /// Withdraws a member id that was handed out. False if there was none.
-    pub(super) fn forget_pending(&mut self, turn: &mut Turn<'_>, member_id: &str) -> bool {
+    pub(super) fn forget_pending(&mut self, ctx: &mut EventContext<'_>, member_id: &str) -> bool {
         let Some((member_id, until)) = self.pending.remove_entry(member_id) else { return false };
-        turn.deadlines.cancel(until, &self.id, Timer::Pending(member_id));
+        ctx.deadlines.cancel(until, &self.id, Timer::Pending(member_id));
         true
     }
 

@@ -5,7 +5,7 @@ use raftsman_types::ErrorCode;
 use super::join::refused_join;
 use super::sync::refused_sync;
 use super::{Group, GroupState};
-use crate::groups::{Reply, Turn};
+use crate::groups::{EventContext, Reply};
 use crate::runtime::Origin;
 
 /// The first version that names several members (KIP-345).
@@ -13,49 +13,49 @@ const SEVERAL_MEMBERS_FROM: i16 = 3;
 
 impl Group {
     /// Removes members, at their own request or an administrator's.
-    pub(crate) fn leave(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &LeaveGroupRequest) {
+    pub(crate) fn leave(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &LeaveGroupRequest) {
         let before = self.members.len();
         if origin.version < SEVERAL_MEMBERS_FROM {
-            let error = self.remove_one(turn, &request.member_id, None);
-            turn.reply(origin.request, Reply::LeaveGroup(left(error, Vec::new())));
+            let error = self.remove_one(ctx, &request.member_id, None);
+            ctx.reply(origin.request, Reply::LeaveGroup(left(error, Vec::new())));
         } else {
-            let remove = |group: &mut Group, turn: &mut Turn<'_>, member: &MemberIdentity| {
-                group.remove_one(turn, &member.member_id, member.group_instance_id.as_ref())
+            let remove = |group: &mut Group, ctx: &mut EventContext<'_>, member: &MemberIdentity| {
+                group.remove_one(ctx, &member.member_id, member.group_instance_id.as_ref())
             };
-            let answers = request.members.iter().map(|member| answer_to(member, remove(self, turn, member))).collect();
-            turn.reply(origin.request, Reply::LeaveGroup(left(ErrorCode::None, answers)));
+            let answers = request.members.iter().map(|member| answer_to(member, remove(self, ctx, member))).collect();
+            ctx.reply(origin.request, Reply::LeaveGroup(left(ErrorCode::None, answers)));
         }
         if self.members.len() < before || self.state == GroupState::PreparingRebalance {
-            self.rebalance_without_member(turn);
+            self.rebalance_without_member(ctx);
         }
     }
 
-    fn remove_one(&mut self, turn: &mut Turn<'_>, member_id: &Str, instance_id: Option<&Str>) -> ErrorCode {
+    fn remove_one(&mut self, ctx: &mut EventContext<'_>, member_id: &Str, instance_id: Option<&Str>) -> ErrorCode {
         if member_id.is_empty() {
             // An administrator names static members only by their instance id.
             return match instance_id.and_then(|instance| self.static_members.get(instance)).cloned() {
-                Some(member_id) => self.let_go(turn, &member_id),
+                Some(member_id) => self.let_go(ctx, &member_id),
                 None => ErrorCode::UnknownMemberId,
             };
         }
-        if self.forget_pending(turn, member_id) {
+        if self.forget_pending(ctx, member_id) {
             return ErrorCode::None;
         }
         match self.check_member(member_id, instance_id) {
-            Ok(()) => self.let_go(turn, member_id),
+            Ok(()) => self.let_go(ctx, member_id),
             Err(error) => error,
         }
     }
 
-    fn let_go(&mut self, turn: &mut Turn<'_>, member_id: &Str) -> ErrorCode {
-        self.remove_member(turn, member_id);
+    fn let_go(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) -> ErrorCode {
+        self.remove_member(ctx, member_id);
         ErrorCode::None
     }
 
     /// Removes a member and answers its waiting requests.
-    pub(super) fn remove_member(&mut self, turn: &mut Turn<'_>, member_id: &Str) {
+    pub(super) fn remove_member(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
         let Some(mut member) = self.members.remove(member_id) else { return };
-        self.cancel_session(turn, member_id, &mut member.session_timer);
+        self.cancel_session(ctx, member_id, &mut member.session_timer);
         self.count_protocols(&member.protocols, false);
         if let Some(instance) = &member.instance_id {
             self.static_members.remove(instance);
@@ -63,10 +63,10 @@ impl Group {
         if let Some(awaiting) = member.awaiting_join {
             self.joined -= 1;
             let reply = refused_join(awaiting.version, ErrorCode::UnknownMemberId, member_id.clone());
-            turn.reply(awaiting.request, Reply::JoinGroup(reply));
+            ctx.reply(awaiting.request, Reply::JoinGroup(reply));
         }
         if let Some(request) = member.awaiting_sync {
-            turn.reply(request, Reply::SyncGroup(refused_sync(ErrorCode::UnknownMemberId)));
+            ctx.reply(request, Reply::SyncGroup(refused_sync(ErrorCode::UnknownMemberId)));
         }
         if self.is_leader(member_id) {
             self.leader = self.members.keys().next().cloned();
@@ -74,11 +74,11 @@ impl Group {
     }
 
     /// Rebalances after members were removed. A join phase that waited only for them ends.
-    pub(super) fn rebalance_without_member(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn rebalance_without_member(&mut self, ctx: &mut EventContext<'_>) {
         match self.state {
             GroupState::Empty => {}
-            GroupState::PreparingRebalance => self.complete_join_if_all_joined(turn),
-            GroupState::CompletingRebalance | GroupState::Stable => self.rebalance(turn),
+            GroupState::PreparingRebalance => self.complete_join_if_all_joined(ctx),
+            GroupState::CompletingRebalance | GroupState::Stable => self.rebalance(ctx),
         }
     }
 }

@@ -7,7 +7,7 @@ use raftsman_types::{ErrorCode, MonotonicTime};
 
 use super::{Group, GroupState, SHORTEST_WAIT};
 use crate::Missed;
-use crate::groups::{Reply, Timer, Turn, consumer_protocol};
+use crate::groups::{EventContext, Reply, Timer, consumer_protocol};
 use crate::runtime::Deadlines;
 
 /// The join phase of the current rebalance.
@@ -33,25 +33,25 @@ const IDS_COME_BACK: Duration = Duration::from_secs(1);
 impl Group {
     /// Starts a rebalance after members or subscriptions have changed, or completes the current one
     /// if all members have joined.
-    pub(crate) fn rebalance(&mut self, turn: &mut Turn<'_>) {
+    pub(crate) fn rebalance(&mut self, ctx: &mut EventContext<'_>) {
         if self.state == GroupState::PreparingRebalance {
-            self.complete_join_if_all_joined(turn);
+            self.complete_join_if_all_joined(ctx);
             return;
         }
         if self.state == GroupState::CompletingRebalance {
-            self.answer_waiting_syncs(turn, ErrorCode::RebalanceInProgress);
+            self.answer_waiting_syncs(ctx, ErrorCode::RebalanceInProgress);
         }
-        self.cancel_sync_timer(turn);
+        self.cancel_sync_timer(ctx);
         let was_empty = self.state == GroupState::Empty;
-        self.enter(GroupState::PreparingRebalance, turn.now.wall);
-        let (now, timeout) = (turn.now.monotonic, self.rebalance_timeout());
-        let delay = min(turn.config.initial_rebalance_delay, timeout);
+        self.enter(GroupState::PreparingRebalance, ctx.now.wall);
+        let (now, timeout) = (ctx.now.monotonic, self.rebalance_timeout());
+        let delay = min(ctx.config.initial_rebalance_delay, timeout);
         if was_empty && !delay.is_zero() {
             let initial = InitialDelay { at_most_until: now + timeout, newest_join: now };
-            return self.set_join_timer(turn, delay, Some(initial));
+            return self.set_join_timer(ctx, delay, Some(initial));
         }
-        self.set_join_timer(turn, if was_empty { min(IDS_COME_BACK, timeout) } else { timeout }, None);
-        self.complete_join_if_all_joined(turn);
+        self.set_join_timer(ctx, if was_empty { min(IDS_COME_BACK, timeout) } else { timeout }, None);
+        self.complete_join_if_all_joined(ctx);
     }
 
     /// How long members get to join: the longest timeout that any of them asks for.
@@ -59,10 +59,10 @@ impl Group {
         self.members.values().map(|member| member.rebalance_timeout).max().unwrap_or_default()
     }
 
-    fn set_join_timer(&mut self, turn: &mut Turn<'_>, after: Duration, initial: Option<InitialDelay>) {
-        self.cancel_join_timer(turn.deadlines);
-        let ends = turn.now.monotonic + after;
-        turn.deadlines.set(ends, &self.id, Timer::Join);
+    fn set_join_timer(&mut self, ctx: &mut EventContext<'_>, after: Duration, initial: Option<InitialDelay>) {
+        self.cancel_join_timer(ctx.deadlines);
+        let ends = ctx.now.monotonic + after;
+        ctx.deadlines.set(ends, &self.id, Timer::Join);
         self.join_phase = Some(JoinPhase { ends, initial });
     }
 
@@ -81,48 +81,48 @@ impl Group {
     }
 
     /// The join phase has timed out.
-    pub(crate) fn join_timer_due(&mut self, turn: &mut Turn<'_>) {
-        let Some(phase) = self.cancel_join_timer(turn.deadlines) else { return };
+    pub(crate) fn join_timer_due(&mut self, ctx: &mut EventContext<'_>) {
+        let Some(phase) = self.cancel_join_timer(ctx.deadlines) else { return };
         let ends = |initial: &InitialDelay| {
-            min(initial.newest_join + turn.config.initial_rebalance_delay, initial.at_most_until)
+            min(initial.newest_join + ctx.config.initial_rebalance_delay, initial.at_most_until)
         };
-        let remaining = phase.initial.as_ref().map(|initial| ends(initial).since(turn.now.monotonic));
+        let remaining = phase.initial.as_ref().map(|initial| ends(initial).since(ctx.now.monotonic));
         match remaining.filter(|remaining| !remaining.is_zero()) {
-            Some(remaining) => self.set_join_timer(turn, remaining, phase.initial),
-            None => self.complete_join(turn),
+            Some(remaining) => self.set_join_timer(ctx, remaining, phase.initial),
+            None => self.complete_join(ctx),
         }
     }
 
-    pub(super) fn complete_join_if_all_joined(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn complete_join_if_all_joined(&mut self, ctx: &mut EventContext<'_>) {
         let waits = self.join_phase.as_ref().is_some_and(|phase| phase.initial.is_some()) && !self.members.is_empty();
         if self.state == GroupState::PreparingRebalance
             && !waits
             && self.joined == self.members.len()
             && self.pending.is_empty()
         {
-            self.complete_join(turn);
+            self.complete_join(ctx);
         }
     }
 
     /// Ends the join phase: removes dynamic members that did not join, and starts a generation with the others.
-    fn complete_join(&mut self, turn: &mut Turn<'_>) {
-        self.cancel_join_timer(turn.deadlines);
+    fn complete_join(&mut self, ctx: &mut EventContext<'_>) {
+        self.cancel_join_timer(ctx.deadlines);
         let late = self.members.values().filter(|m| m.awaiting_join.is_none() && m.instance_id.is_none());
         let late: Vec<Str> = late.map(|member| member.id.clone()).collect();
         for member_id in late {
-            self.expel(turn, &member_id, Missed::Join);
+            self.expel(ctx, &member_id, Missed::Join);
         }
         if !self.members.is_empty() && !self.elect_leader() {
             // Only static members are left and none has joined. They keep their place while their sessions last.
             let timeout = self.rebalance_timeout().max(SHORTEST_WAIT);
-            self.set_join_timer(turn, timeout, None);
+            self.set_join_timer(ctx, timeout, None);
             return;
         }
         self.generation = self.generation.wrapping_add(1).max(1);
         if self.members.is_empty() {
-            self.become_empty(turn);
+            self.become_empty(ctx);
         } else {
-            self.start_generation(turn);
+            self.start_generation(ctx);
         }
     }
 
@@ -141,20 +141,20 @@ impl Group {
         }
     }
 
-    fn become_empty(&mut self, turn: &mut Turn<'_>) {
+    fn become_empty(&mut self, ctx: &mut EventContext<'_>) {
         self.protocol = None;
         self.leader = None;
         self.subscribed_topics = self.read_subscriptions();
-        self.enter(GroupState::Empty, turn.now.wall);
-        self.store_empty(turn);
+        self.enter(GroupState::Empty, ctx.now.wall);
+        self.store_empty(ctx);
     }
 
-    fn start_generation(&mut self, turn: &mut Turn<'_>) {
+    fn start_generation(&mut self, ctx: &mut EventContext<'_>) {
         self.protocol = self.select_protocol();
         self.subscribed_topics = self.read_subscriptions();
-        self.enter(GroupState::CompletingRebalance, turn.now.wall);
-        let deadline = turn.now.monotonic + self.rebalance_timeout();
-        turn.deadlines.set(deadline, &self.id, Timer::Sync);
+        self.enter(GroupState::CompletingRebalance, ctx.now.wall);
+        let deadline = ctx.now.monotonic + self.rebalance_timeout();
+        ctx.deadlines.set(deadline, &self.id, Timer::Sync);
         self.sync_deadline = Some(deadline);
         self.joined = 0;
         let ids: Vec<Str> = self.members.keys().cloned().collect();
@@ -163,8 +163,8 @@ impl Group {
             member.is_new = false;
             member.owes_sync = true;
             if let Some(awaiting) = member.awaiting_join.take() {
-                self.touch(turn, &id);
-                turn.reply(awaiting.request, Reply::JoinGroup(self.joined_reply(&id, awaiting.version)));
+                self.touch(ctx, &id);
+                ctx.reply(awaiting.request, Reply::JoinGroup(self.joined_reply(&id, awaiting.version)));
             }
         }
     }

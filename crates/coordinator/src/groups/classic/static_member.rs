@@ -6,7 +6,7 @@ use super::join::refused_join;
 use super::member::{AwaitingJoin, owned_protocols};
 use super::sync::refused_sync;
 use super::{Group, GroupState};
-use crate::groups::{Reply, Turn};
+use crate::groups::{EventContext, Reply};
 use crate::runtime::Origin;
 
 /// The first version that can tell a leader it leads but need not assign (KIP-814).
@@ -18,22 +18,22 @@ impl Group {
     /// rebalance.
     pub(super) fn replace_static_member(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &JoinGroupRequest,
         old_id: &Str,
         new_id: Str,
     ) {
         let Some(mut member) = self.members.remove(old_id) else { return };
-        self.cancel_session(turn, old_id, &mut member.session_timer);
+        self.cancel_session(ctx, old_id, &mut member.session_timer);
         self.count_protocols(&member.protocols, false);
         if let Some(earlier) = member.awaiting_join.take() {
             self.joined -= 1;
             let reply = refused_join(earlier.version, ErrorCode::FencedInstanceId, old_id.clone());
-            turn.reply(earlier.request, Reply::JoinGroup(reply));
+            ctx.reply(earlier.request, Reply::JoinGroup(reply));
         }
         if let Some(earlier) = member.awaiting_sync.take() {
-            turn.reply(earlier, Reply::SyncGroup(refused_sync(ErrorCode::FencedInstanceId)));
+            ctx.reply(earlier, Reply::SyncGroup(refused_sync(ErrorCode::FencedInstanceId)));
         }
         let old_leader = self.leader.clone();
         if self.is_leader(old_id) {
@@ -45,14 +45,14 @@ impl Group {
         member.take_timeouts(request);
         member.protocols = owned_protocols(&request.protocols);
         self.insert_member(member);
-        self.touch(turn, &new_id);
+        self.touch(ctx, &new_id);
 
         if self.state == GroupState::Stable && self.select_protocol() == self.protocol {
-            self.hand_over(turn, origin, &new_id, old_leader);
+            self.hand_over(ctx, origin, &new_id, old_leader);
             return;
         }
         self.await_handed_over(origin, &new_id);
-        self.rebalance(turn);
+        self.rebalance(ctx);
     }
 
     fn await_handed_over(&mut self, origin: &Origin, member_id: &Str) {
@@ -62,11 +62,11 @@ impl Group {
     }
 
     /// Stores the group with the new member id, and answers with the current generation.
-    fn hand_over(&mut self, turn: &mut Turn<'_>, origin: &Origin, member_id: &Str, old_leader: Option<Str>) {
-        if self.store_members(turn).is_err() {
+    fn hand_over(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, member_id: &Str, old_leader: Option<Str>) {
+        if self.store_members(ctx).is_err() {
             // The record has become too large. A new assignment may be smaller.
             self.await_handed_over(origin, member_id);
-            self.rebalance(turn);
+            self.rebalance(ctx);
             return;
         }
         let mut reply = self.joined_reply(member_id, origin.version);
@@ -77,6 +77,6 @@ impl Group {
             // An older client that is told it leads would compute a new assignment, so it gets the old leader's id.
             reply = JoinGroupResponse { leader: old_leader.unwrap_or_default(), ..reply };
         }
-        turn.reply(origin.request, Reply::JoinGroup(reply));
+        ctx.reply(origin.request, Reply::JoinGroup(reply));
     }
 }

@@ -7,8 +7,8 @@ use raftsman_types::WallTime;
 use super::member::{Member, millis};
 use super::{Group, GroupState};
 use crate::Incident;
+use crate::groups::EventContext;
 use crate::groups::Record;
-use crate::groups::Turn;
 
 /// The group's record is larger than the offsets topic accepts.
 #[derive(Debug)]
@@ -21,27 +21,27 @@ const GROUP_OVERHEAD: usize = 160;
 
 impl Group {
     /// Writes the generation with all members and assignments.
-    pub(crate) fn store_members(&self, turn: &mut Turn<'_>) -> Result<(), RecordTooLarge> {
-        let record = self.record(turn)?;
-        turn.write_remembered(record);
+    pub(crate) fn store_members(&self, ctx: &mut EventContext<'_>) -> Result<(), RecordTooLarge> {
+        let record = self.record(ctx)?;
+        ctx.write_remembered(record);
         Ok(())
     }
 
     /// The generation with all members and assignments. Reports a record that is too large.
-    pub(crate) fn record(&self, turn: &mut Turn<'_>) -> Result<Record, RecordTooLarge> {
+    pub(crate) fn record(&self, ctx: &mut EventContext<'_>) -> Result<Record, RecordTooLarge> {
         let value = self.value(self.members.values().map(|member| self.member_value(member)).collect());
         let bytes = GROUP_OVERHEAD + self.id.len() + value.members.iter().map(member_size).sum::<usize>();
-        if bytes > turn.max_record_bytes {
-            let (limit, members) = (turn.max_record_bytes, value.members.len());
-            turn.report(Incident::GroupTooLarge { group: self.id.clone(), members, bytes, limit });
+        if bytes > ctx.max_record_bytes {
+            let (limit, members) = (ctx.max_record_bytes, value.members.len());
+            ctx.report(Incident::GroupTooLarge { group: self.id.clone(), members, bytes, limit });
             return Err(RecordTooLarge);
         }
         Ok(Record::Group { group: self.id.clone(), value: Some(value) })
     }
 
     /// Writes a generation without members.
-    pub(super) fn store_empty(&self, turn: &mut Turn<'_>) {
-        turn.write_remembered(Record::Group { group: self.id.clone(), value: Some(self.value(Vec::new())) });
+    pub(super) fn store_empty(&self, ctx: &mut EventContext<'_>) {
+        ctx.write_remembered(Record::Group { group: self.id.clone(), value: Some(self.value(Vec::new())) });
     }
 
     fn value(&self, members: Vec<MemberMetadata>) -> GroupMetadataValue {
@@ -69,7 +69,7 @@ impl Group {
     }
 
     /// Makes a group from its record. Its members get a whole session from now on.
-    pub(crate) fn restore(id: Str, stored: &GroupMetadataValue, turn: &mut Turn<'_>) -> Group {
+    pub(crate) fn restore(id: Str, stored: &GroupMetadataValue, ctx: &mut EventContext<'_>) -> Group {
         let mut group = Group::new(id, WallTime(stored.current_state_timestamp));
         group.protocol_type = Some(stored.protocol_type.clone()).filter(|name| !name.is_empty());
         group.generation = stored.generation;
@@ -79,20 +79,20 @@ impl Group {
             group.leader = stored.leader.clone();
         }
         for stored_member in &stored.members {
-            let member = restored(stored_member, group.protocol.as_ref(), turn);
+            let member = restored(stored_member, group.protocol.as_ref(), ctx);
             group.insert_member(member);
-            group.touch(turn, &stored_member.member_id);
+            group.touch(ctx, &stored_member.member_id);
         }
         group.subscribed_topics = group.read_subscriptions();
-        if group.members.len() > turn.config.max_size {
+        if group.members.len() > ctx.config.max_size {
             // `group.max.size` was lowered: the members that join first stay.
-            group.rebalance(turn);
+            group.rebalance(ctx);
         }
         group
     }
 }
 
-fn restored(stored: &MemberMetadata, protocol: Option<&Str>, turn: &Turn<'_>) -> Member {
+fn restored(stored: &MemberMetadata, protocol: Option<&Str>, ctx: &EventContext<'_>) -> Member {
     let session_timeout = millis(stored.session_timeout);
     Member {
         id: stored.member_id.clone(),
@@ -112,7 +112,7 @@ fn restored(stored: &MemberMetadata, protocol: Option<&Str>, turn: &Turn<'_>) ->
         awaiting_sync: None,
         owes_sync: false,
         is_new: false,
-        session_ends: turn.now.monotonic,
+        session_ends: ctx.now.monotonic,
         session_timer: None,
     }
 }

@@ -7,15 +7,15 @@ use raftsman_types::ErrorCode;
 
 use super::{Group, GroupState};
 use crate::Missed;
-use crate::groups::{Reply, Timer, Turn};
+use crate::groups::{EventContext, Reply, Timer};
 use crate::runtime::Origin;
 
 impl Group {
     /// Answers a member with its assignment, now or when the leader has sent it.
-    pub(crate) fn sync(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &SyncGroupRequest) {
+    pub(crate) fn sync(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &SyncGroupRequest) {
         match self.check_sync(origin.version, request) {
-            Err(error) => turn.reply(origin.request, Reply::SyncGroup(refused_sync(error))),
-            Ok(()) => self.await_sync(turn, origin, request),
+            Err(error) => ctx.reply(origin.request, Reply::SyncGroup(refused_sync(error))),
+            Ok(()) => self.await_sync(ctx, origin, request),
         }
     }
 
@@ -37,41 +37,41 @@ impl Group {
         }
     }
 
-    fn await_sync(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &SyncGroupRequest) {
+    fn await_sync(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &SyncGroupRequest) {
         let Some(member) = self.members.get_mut(&request.member_id) else { return };
         member.owes_sync = false;
         let earlier = member.awaiting_sync.replace(origin.request);
         if let Some(earlier) = earlier {
-            turn.reply(earlier, Reply::SyncGroup(refused_sync(ErrorCode::RebalanceInProgress)));
+            ctx.reply(earlier, Reply::SyncGroup(refused_sync(ErrorCode::RebalanceInProgress)));
         }
         if self.state == GroupState::CompletingRebalance && self.is_leader(&request.member_id) {
-            self.assign(turn, request);
+            self.assign(ctx, request);
         } else if self.state == GroupState::Stable {
-            self.answer_sync(turn, &request.member_id);
+            self.answer_sync(ctx, &request.member_id);
         }
     }
 
     /// Stores the generation with the leader's assignment and answers all waiting members.
-    fn assign(&mut self, turn: &mut Turn<'_>, request: &SyncGroupRequest) {
+    fn assign(&mut self, ctx: &mut EventContext<'_>, request: &SyncGroupRequest) {
         let given: HashMap<&Str, &Bytes> = request.assignments.iter().map(|a| (&a.member_id, &a.assignment)).collect();
         for member in self.members.values_mut() {
             member.assignment = given.get(&member.id).map(|bytes| Bytes::copy_from_slice(bytes)).unwrap_or_default();
         }
-        self.enter(GroupState::Stable, turn.now.wall);
-        if self.store_members(turn).is_err() {
-            self.enter(GroupState::CompletingRebalance, turn.now.wall);
-            self.answer_waiting_syncs(turn, ErrorCode::UnknownServerError);
-            self.rebalance(turn);
+        self.enter(GroupState::Stable, ctx.now.wall);
+        if self.store_members(ctx).is_err() {
+            self.enter(GroupState::CompletingRebalance, ctx.now.wall);
+            self.answer_waiting_syncs(ctx, ErrorCode::UnknownServerError);
+            self.rebalance(ctx);
             return;
         }
         let waiting = self.members.values().filter(|member| member.awaiting_sync.is_some());
         let waiting: Vec<Str> = waiting.map(|member| member.id.clone()).collect();
         for member_id in waiting {
-            self.answer_sync(turn, &member_id);
+            self.answer_sync(ctx, &member_id);
         }
     }
 
-    fn answer_sync(&mut self, turn: &mut Turn<'_>, member_id: &str) {
+    fn answer_sync(&mut self, ctx: &mut EventContext<'_>, member_id: &str) {
         let Some(member) = self.members.get_mut(member_id) else { return };
         let Some(request) = member.awaiting_sync.take() else { return };
         let reply = SyncGroupResponse {
@@ -80,29 +80,29 @@ impl Group {
             assignment: member.assignment.clone(),
             ..SyncGroupResponse::default()
         };
-        turn.reply(request, Reply::SyncGroup(reply));
-        self.touch(turn, member_id);
+        ctx.reply(request, Reply::SyncGroup(reply));
+        self.touch(ctx, member_id);
     }
 
     /// Answers all waiting members with an error and drops the assignment.
-    pub(super) fn answer_waiting_syncs(&mut self, turn: &mut Turn<'_>, error: ErrorCode) {
+    pub(super) fn answer_waiting_syncs(&mut self, ctx: &mut EventContext<'_>, error: ErrorCode) {
         for member in self.members.values_mut() {
             member.assignment = Bytes::new();
             if let Some(request) = member.awaiting_sync.take() {
-                turn.reply(request, Reply::SyncGroup(refused_sync(error)));
-                member.session_ends = turn.now.monotonic + member.session_timeout;
+                ctx.reply(request, Reply::SyncGroup(refused_sync(error)));
+                member.session_ends = ctx.now.monotonic + member.session_timeout;
             }
         }
     }
 
-    pub(super) fn cancel_sync_timer(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn cancel_sync_timer(&mut self, ctx: &mut EventContext<'_>) {
         if let Some(deadline) = self.sync_deadline.take() {
-            turn.deadlines.cancel(deadline, &self.id, Timer::Sync);
+            ctx.deadlines.cancel(deadline, &self.id, Timer::Sync);
         }
     }
 
     /// Removes members that joined and did not fetch their assignment within the rebalance timeout.
-    pub(crate) fn sync_timer_due(&mut self, turn: &mut Turn<'_>) {
+    pub(crate) fn sync_timer_due(&mut self, ctx: &mut EventContext<'_>) {
         self.sync_deadline = None;
         let absent = self.members.values().filter(|member| member.owes_sync);
         let absent: Vec<Str> = absent.map(|member| member.id.clone()).collect();
@@ -110,9 +110,9 @@ impl Group {
             return;
         }
         for member_id in absent {
-            self.expel(turn, &member_id, Missed::Sync);
+            self.expel(ctx, &member_id, Missed::Sync);
         }
-        self.rebalance(turn);
+        self.rebalance(ctx);
     }
 }
 

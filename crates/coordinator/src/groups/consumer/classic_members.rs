@@ -24,7 +24,7 @@ use crate::groups::classic::{
 };
 use crate::groups::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
 use crate::groups::state::consumer::{ConsumerGroup, Member, MemberState, partitions_of};
-use crate::groups::{Groups, Reply, Turn, consumer_protocol};
+use crate::groups::{EventContext, Groups, Reply, consumer_protocol};
 use crate::runtime::Origin;
 
 /// The first version whose clients take a member id from an error and join again with it (KIP-394).
@@ -38,20 +38,20 @@ impl Groups {
     /// Lets a member of the classic protocol join, or join again. `random` makes its id if it has none.
     pub(in crate::groups) fn join_consumer_group(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &JoinGroupRequest,
         group: &ConsumerGroup,
         random: u128,
     ) {
-        let joined = self.admit_classic_member(turn, origin, request, group, random);
+        let joined = self.admit_classic_member(ctx, origin, request, group, random);
         let reply = joined.unwrap_or_else(|(error, member_id)| refused_join(origin.version, error, member_id));
-        turn.reply(origin.request, Reply::JoinGroup(reply));
+        ctx.reply(origin.request, Reply::JoinGroup(reply));
     }
 
     fn admit_classic_member(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &JoinGroupRequest,
         group: &ConsumerGroup,
@@ -59,7 +59,7 @@ impl Groups {
     ) -> Result<JoinGroupResponse, (ErrorCode, Str)> {
         // As in Kafka, only a new id is returned with an error.
         let refuse = |error| (error, Str::default());
-        let may_mix = turn.config.consumer.allows_upgrade || turn.config.consumer.allows_downgrade;
+        let may_mix = ctx.config.consumer.allows_upgrade || ctx.config.consumer.allows_downgrade;
         let Some(first) = request.protocols.first().filter(|_| may_mix && supports(group, request)) else {
             return Err(refuse(ErrorCode::InconsistentGroupProtocol));
         };
@@ -76,7 +76,7 @@ impl Groups {
         let subscription = consumer_protocol::subscription(first.metadata.clone())
             .ok_or_else(|| refuse(ErrorCode::InconsistentGroupProtocol))?;
         let image = Arc::clone(&self.image);
-        let view = DecisionInputs { now: turn.now, config: turn.config, image: &image };
+        let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &image };
         let mut draft = Draft::of(&request.group_id, Some(group));
         match instance.map(|instance| group.static_member(instance)) {
             Some(Some((holder, _))) if !has_id => replace(&mut draft, holder, &id),
@@ -103,12 +103,12 @@ impl Groups {
         let owned = owned
             .map(|(topic_id, partitions)| TopicPartitions { topic_id, partitions: partitions.into_iter().collect() });
         draft.reconcile(&id, Some(&owned.collect::<Vec<_>>()));
-        let (of, now) = (MemberOf(&draft.id, &id), turn.now.monotonic);
-        self.member_timers.cancel(turn.deadlines, of, Wait::Join);
-        self.member_timers.restart(turn.deadlines, of, Wait::Session, now, millis(request.session_timeout_ms));
-        self.member_timers.restart(turn.deadlines, of, Wait::Sync, now, rebalance_timeout(request));
+        let (of, now) = (MemberOf(&draft.id, &id), ctx.now.monotonic);
+        self.member_timers.cancel(ctx.deadlines, of, Wait::Join);
+        self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, millis(request.session_timeout_ms));
+        self.member_timers.restart(ctx.deadlines, of, Wait::Sync, now, rebalance_timeout(request));
         let generation_id = draft.group.member(&id).map_or(0, Member::epoch);
-        turn.write(draft.records);
+        ctx.write(draft.records);
         Ok(JoinGroupResponse {
             generation_id,
             protocol_type: Some(CONSUMER_PROTOCOL_TYPE.into()),
@@ -120,18 +120,18 @@ impl Groups {
 
     pub(in crate::groups) fn sync_consumer_group(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &SyncGroupRequest,
         group: &ConsumerGroup,
     ) {
-        let reply = self.assignment_of(turn, origin.version, request, group).unwrap_or_else(refused_sync);
-        turn.reply(origin.request, Reply::SyncGroup(reply));
+        let reply = self.assignment_of(ctx, origin.version, request, group).unwrap_or_else(refused_sync);
+        ctx.reply(origin.request, Reply::SyncGroup(reply));
     }
 
     fn assignment_of(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         version: i16,
         request: &SyncGroupRequest,
         group: &ConsumerGroup,
@@ -148,14 +148,14 @@ impl Groups {
         {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
-        let (of, now) = (MemberOf(&request.group_id, &request.member_id), turn.now.monotonic);
+        let (of, now) = (MemberOf(&request.group_id, &request.member_id), ctx.now.monotonic);
         if group.assignment_epoch() > member.epoch() && !member.is_revoking() {
-            self.expect_join(turn, of, member);
+            self.expect_join(ctx, of, member);
             return Err(ErrorCode::RebalanceInProgress);
         }
-        self.member_timers.cancel(turn.deadlines, of, Wait::Sync);
+        self.member_timers.cancel(ctx.deadlines, of, Wait::Sync);
         let session = member.classic_session_timeout().unwrap_or_default();
-        self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
+        self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
         let partitions = member.current.as_ref().map(|current| partitions_of(&current.assigned)).unwrap_or_default();
         let subscription = member.classic_subscription().unwrap_or_default();
         let assignment = consumer_protocol::assignment_bytes(&partitions, subscription, &self.image);
@@ -171,7 +171,7 @@ impl Groups {
     /// its join would cause one, or if it can advance towards its target.
     pub(in crate::groups) fn heartbeat_in_consumer_group(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         request: &HeartbeatRequest,
         group: &ConsumerGroup,
     ) -> ErrorCode {
@@ -182,9 +182,9 @@ impl Groups {
         };
         let of = MemberOf(&request.group_id, &request.member_id);
         let session = member.classic_session_timeout().unwrap_or_default();
-        self.member_timers.restart(turn.deadlines, of, Wait::Session, turn.now.monotonic, session);
+        self.member_timers.restart(ctx.deadlines, of, Wait::Session, ctx.now.monotonic, session);
         let may_differ = self.topics_may_differ(&request.group_id, group);
-        let view = DecisionInputs { now: turn.now, config: turn.config, image: &self.image };
+        let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &self.image };
         let is_due = is_assignment_due(group, &request.group_id, view, self.orphaned.contains(&request.group_id));
         // Members of the new protocol would notice new partitions, but there may be none.
         let topics_differ = may_differ
@@ -194,20 +194,20 @@ impl Groups {
         if is_current && !can_go_on(group, member) {
             return ErrorCode::None;
         }
-        self.expect_join(turn, of, member);
+        self.expect_join(ctx, of, member);
         ErrorCode::RebalanceInProgress
     }
 
-    fn expect_join(&mut self, turn: &mut Turn<'_>, of: MemberOf<'_>, member: &Member) {
+    fn expect_join(&mut self, ctx: &mut EventContext<'_>, of: MemberOf<'_>, member: &Member) {
         if !self.member_timers.is_set(of, Wait::Join) {
             let lasts = member.rebalance_timeout();
-            self.member_timers.restart(turn.deadlines, of, Wait::Join, turn.now.monotonic, lasts);
+            self.member_timers.restart(ctx.deadlines, of, Wait::Join, ctx.now.monotonic, lasts);
         }
     }
 
     pub(in crate::groups) fn leave_consumer_group(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &LeaveGroupRequest,
         group: &ConsumerGroup,
@@ -221,7 +221,7 @@ impl Groups {
             let mut draft = Draft::of(&request.group_id, Some(group));
             let leaving: Vec<Str> = leaving.into_iter().collect();
             draft.remove(&leaving);
-            self.settle(turn, draft);
+            self.settle(ctx, draft);
         }
         let errors = found.into_iter().map(|found| found.err().unwrap_or(ErrorCode::None));
         let mut answers = named.iter().zip(errors).map(|(member, error)| answer_to(member, error));
@@ -229,7 +229,7 @@ impl Groups {
             true => left(ErrorCode::None, answers.collect()),
             false => left(answers.next().map_or(ErrorCode::None, |a| ErrorCode::from_code(a.error_code)), Vec::new()),
         };
-        turn.reply(origin.request, Reply::LeaveGroup(reply));
+        ctx.reply(origin.request, Reply::LeaveGroup(reply));
     }
 }
 

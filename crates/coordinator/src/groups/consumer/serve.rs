@@ -20,7 +20,7 @@ use super::timers::{MemberOf, Wait};
 use super::{Refusal, upgrade};
 use crate::groups::classic::Group;
 use crate::groups::state::consumer::{Change, ConsumerGroup, JOINS, Member};
-use crate::groups::{Groups, Record, Reply, State, Subscriber, Turn};
+use crate::groups::{EventContext, Groups, Record, Reply, State, Subscriber};
 use crate::runtime::Origin;
 use crate::{Client, Incident};
 
@@ -45,20 +45,20 @@ pub(in crate::groups) fn refused_heartbeat(error: ErrorCode, message: Option<Str
 impl Groups {
     pub(in crate::groups) fn consumer_heartbeat(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &ConsumerGroupHeartbeatRequest,
         caller: &Subscriber,
         rng: &mut dyn Rng,
     ) {
-        let reply = self.take_heartbeat(turn, origin, request, caller, rng);
+        let reply = self.take_heartbeat(ctx, origin, request, caller, rng);
         let reply = reply.unwrap_or_else(|refusal| refused_heartbeat(refusal.code, Some(refusal.message.into())));
-        turn.reply(origin.request, Reply::ConsumerGroupHeartbeat(Box::new(reply)));
+        ctx.reply(origin.request, Reply::ConsumerGroupHeartbeat(Box::new(reply)));
     }
 
     fn take_heartbeat(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &ConsumerGroupHeartbeatRequest,
         caller: &Subscriber,
@@ -66,13 +66,13 @@ impl Groups {
     ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
         let group_id = &request.group_id;
         let image = Arc::clone(&self.image);
-        let view = DecisionInputs { now: turn.now, config: turn.config, image: &image };
-        let stored = consumer_group(turn.state, group_id);
-        check_heartbeat(turn.config, origin.version, request, stored)?;
+        let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &image };
+        let stored = consumer_group(ctx.state, group_id);
+        check_heartbeat(ctx.config, origin.version, request, stored)?;
         if request.member_epoch < JOINS {
             let mut draft = Draft::of(group_id, Some(stored.ok_or_else(|| not_found(group_id))?));
             let reply = leave(&mut draft, request)?;
-            self.settle(turn, draft);
+            self.settle(ctx, draft);
             return Ok(reply);
         }
         let mut draft = match stored {
@@ -97,16 +97,16 @@ impl Groups {
         if draft.has_checked_topics {
             self.topic_changes.mark_checked(&draft.id);
         }
-        let session = turn.config.consumer.session_timeout(&image, group_id);
-        let (of, now) = (MemberOf(&draft.id, &member_id), turn.now.monotonic);
-        self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
+        let session = ctx.config.consumer.session_timeout(&image, group_id);
+        let (of, now) = (MemberOf(&draft.id, &member_id), ctx.now.monotonic);
+        self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
         let unnamed_since = self.unnamed_since(&draft, &member_id, request.topic_partitions.as_deref(), &reply, now);
         let (wanted, configured) =
-            (wanted_interval(&draft.group, view), turn.config.consumer.heartbeat_interval(&image, group_id));
+            (wanted_interval(&draft.group, view), ctx.config.consumer.heartbeat_interval(&image, group_id));
         reply.heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
         self.member_timers.note_unnamed(of, unnamed_since);
-        self.time_revocation(turn, &draft, &member_id, before.as_ref());
-        self.write_group(turn, draft);
+        self.time_revocation(ctx, &draft, &member_id, before.as_ref());
+        self.write_group(ctx, draft);
         Ok(reply)
     }
 
@@ -151,29 +151,40 @@ impl Groups {
     }
 
     /// Starts the rebalance timeout for a member that has to revoke partitions, or cancels it.
-    fn time_revocation(&mut self, turn: &mut Turn<'_>, draft: &Draft<'_>, member_id: &Str, before: Option<&Member>) {
+    fn time_revocation(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        draft: &Draft<'_>,
+        member_id: &Str,
+        before: Option<&Member>,
+    ) {
         let of = MemberOf(&draft.id, member_id);
         let member = draft.group.member(member_id).filter(|member| member.is_revoking());
         let Some(member) = member else {
-            self.member_timers.cancel(turn.deadlines, of, Wait::Revocation);
+            self.member_timers.cancel(ctx.deadlines, of, Wait::Revocation);
             return;
         };
         let goes_on = before.is_some_and(|before| before.is_revoking() && before.epoch() == member.epoch());
         if !goes_on || !self.member_timers.is_set(of, Wait::Revocation) {
             let lasts = member.rebalance_timeout();
-            self.member_timers.restart(turn.deadlines, of, Wait::Revocation, turn.now.monotonic, lasts);
+            self.member_timers.restart(ctx.deadlines, of, Wait::Revocation, ctx.now.monotonic, lasts);
         }
     }
 
     /// Starts the timers of all members of a consumer group, with their full timeouts.
-    pub(in crate::groups) fn expect_members(&mut self, turn: &mut Turn<'_>, group_id: &Str, group: &ConsumerGroup) {
-        let default = turn.config.consumer.session_timeout(&self.image, group_id);
+    pub(in crate::groups) fn expect_members(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        group_id: &Str,
+        group: &ConsumerGroup,
+    ) {
+        let default = ctx.config.consumer.session_timeout(&self.image, group_id);
         for (member_id, member) in group.members() {
-            let (of, now) = (MemberOf(group_id, member_id), turn.now.monotonic);
+            let (of, now) = (MemberOf(group_id, member_id), ctx.now.monotonic);
             let session = member.classic_session_timeout().unwrap_or(default);
-            self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
+            self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
             if member.is_revoking() && !member.is_classic() {
-                self.member_timers.restart(turn.deadlines, of, Wait::Revocation, now, member.rebalance_timeout());
+                self.member_timers.restart(ctx.deadlines, of, Wait::Revocation, now, member.rebalance_timeout());
             }
         }
     }
@@ -181,31 +192,31 @@ impl Groups {
     /// Removes a member that has missed a deadline.
     pub(in crate::groups) fn consumer_member_late(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         group_id: &Str,
         member_id: &Str,
         wait: Wait,
     ) {
-        let Some(group) = consumer_group(turn.state, group_id) else { return };
+        let Some(group) = consumer_group(ctx.state, group_id) else { return };
         let Some(member) = group.member(member_id) else { return };
         let Some(known) = &member.subscription else { return };
-        let session = turn.config.consumer.session_timeout(&self.image, group_id);
+        let session = ctx.config.consumer.session_timeout(&self.image, group_id);
         let timeout = match wait {
             Wait::Session => member.classic_session_timeout().unwrap_or(session),
             Wait::Revocation | Wait::Join | Wait::Sync => member.rebalance_timeout(),
         };
         let client =
             Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
-        turn.report(Incident::Expelled { group: group_id.clone(), client, missed: wait.into(), timeout });
+        ctx.report(Incident::Expelled { group: group_id.clone(), client, missed: wait.into(), timeout });
         let mut draft = Draft::of(group_id, Some(group));
         draft.remove(std::slice::from_ref(member_id));
-        self.settle(turn, draft);
-        self.check_again(turn, MemberOf(group_id, member_id), wait);
+        self.settle(ctx, draft);
+        self.check_again(ctx, MemberOf(group_id, member_id), wait);
     }
 
     /// Restarts the timer of a member that was just removed, in case the log refuses the removal.
-    pub(in crate::groups) fn check_again(&mut self, turn: &mut Turn<'_>, of: MemberOf<'_>, wait: Wait) {
-        self.member_timers.restart(turn.deadlines, of, wait, turn.now.monotonic, CHECKED_AFTER);
+    pub(in crate::groups) fn check_again(&mut self, ctx: &mut EventContext<'_>, of: MemberOf<'_>, wait: Wait) {
+        self.member_timers.restart(ctx.deadlines, of, wait, ctx.now.monotonic, CHECKED_AFTER);
     }
 
     /// Starts a consumer group. If there is a classic group of this name, its members come along (KIP-848).
@@ -231,38 +242,38 @@ impl Groups {
 
     /// Writes a consumer group's records, and removes the classic group of that name if there is
     /// one.
-    fn write_group(&mut self, turn: &mut Turn<'_>, draft: Draft<'_>) {
-        let Some(mut classic) = self.classic.remove(&draft.id) else { return turn.write(draft.records) };
+    fn write_group(&mut self, ctx: &mut EventContext<'_>, draft: Draft<'_>) {
+        let Some(mut classic) = self.classic.remove(&draft.id) else { return ctx.write(draft.records) };
         if classic.is_in_use() {
-            turn.report(Incident::ProtocolChanged { group: draft.id.clone(), is_classic: false });
-            self.expect_members(turn, &draft.id, &draft.group);
+            ctx.report(Incident::ProtocolChanged { group: draft.id.clone(), is_classic: false });
+            self.expect_members(ctx, &draft.id, &draft.group);
         }
-        classic.send_to_join(turn);
-        classic.cancel_timers(turn.deadlines);
-        if turn.state.group(&draft.id).is_some_and(|stored| stored.metadata.is_some()) {
-            turn.write_remembered(Record::Group { group: draft.id.clone(), value: None });
+        classic.send_to_join(ctx);
+        classic.cancel_timers(ctx.deadlines);
+        if ctx.state.group(&draft.id).is_some_and(|stored| stored.metadata.is_some()) {
+            ctx.write_remembered(Record::Group { group: draft.id.clone(), value: None });
         }
-        draft.records.into_iter().for_each(|record| turn.write_remembered(record));
+        draft.records.into_iter().for_each(|record| ctx.write_remembered(record));
     }
 
     /// Writes what is left of a group after members have gone. If all others speak the classic protocol, it becomes a classic
     /// group.
-    pub(in crate::groups) fn settle(&mut self, turn: &mut Turn<'_>, draft: Draft<'_>) {
+    pub(in crate::groups) fn settle(&mut self, ctx: &mut EventContext<'_>, draft: Draft<'_>) {
         if draft.has_orphans {
             self.orphaned.insert(draft.id.clone());
         }
         let is_classic = !draft.group.is_empty() && draft.group.totals().classic == draft.group.size();
         if !is_classic {
-            return turn.write(draft.records);
+            return ctx.write(draft.records);
         }
-        self.become_classic_group(turn, draft, None);
+        self.become_classic_group(ctx, draft, None);
     }
 
     /// Downgrades the group if its last member of the new protocol is a static one that now joins
     /// with the classic protocol. This happens before the join is handled. Returns whether it did.
     pub(in crate::groups) fn becomes_classic_group(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         request: &JoinGroupRequest,
         group: &ConsumerGroup,
     ) -> bool {
@@ -270,7 +281,7 @@ impl Groups {
         let Some((_, member)) = instance.and_then(|instance| group.static_member(instance)) else { return false };
         let are_others_classic = group.totals().classic + 1 == group.size();
         if !member.is_classic() && are_others_classic && supports(group, request) {
-            self.become_classic_group(turn, Draft::of(&request.group_id, Some(group)), Some(request));
+            self.become_classic_group(ctx, Draft::of(&request.group_id, Some(group)), Some(request));
         }
         self.classic.contains_key(&request.group_id)
     }
@@ -278,23 +289,28 @@ impl Groups {
     /// Converts a consumer group to a classic one, unless the settings forbid it. The group then
     /// rebalances, except when a static member replaces its predecessor (`joining`): that member is
     /// answered first.
-    fn become_classic_group(&mut self, turn: &mut Turn<'_>, mut draft: Draft<'_>, joining: Option<&JoinGroupRequest>) {
+    fn become_classic_group(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        mut draft: Draft<'_>,
+        joining: Option<&JoinGroupRequest>,
+    ) {
         let image = Arc::clone(&self.image);
-        let view = DecisionInputs { now: turn.now, config: turn.config, image: &image };
-        let fits = draft.group.size() <= turn.config.max_size;
-        let value = draft.to_classic_group(view, joining).filter(|_| turn.config.consumer.allows_downgrade && fits);
-        let Some(value) = value else { return turn.write(draft.records) };
-        let mut classic = Group::restore(draft.id.clone(), &value, turn);
-        let Ok(record) = classic.record(turn) else {
-            classic.cancel_timers(turn.deadlines);
-            return turn.write(draft.records);
+        let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &image };
+        let fits = draft.group.size() <= ctx.config.max_size;
+        let value = draft.to_classic_group(view, joining).filter(|_| ctx.config.consumer.allows_downgrade && fits);
+        let Some(value) = value else { return ctx.write(draft.records) };
+        let mut classic = Group::restore(draft.id.clone(), &value, ctx);
+        let Ok(record) = classic.record(ctx) else {
+            classic.cancel_timers(ctx.deadlines);
+            return ctx.write(draft.records);
         };
         // Kafka fails to load a log in which records of a consumer group follow the classic group's.
         draft.dissolve();
-        draft.records.into_iter().chain([record]).for_each(|record| turn.write_remembered(record));
-        turn.report(Incident::ProtocolChanged { group: draft.id.clone(), is_classic: true });
+        draft.records.into_iter().chain([record]).for_each(|record| ctx.write_remembered(record));
+        ctx.report(Incident::ProtocolChanged { group: draft.id.clone(), is_classic: true });
         if joining.is_none() {
-            classic.rebalance(turn);
+            classic.rebalance(ctx);
         }
         self.classic.insert(draft.id, classic);
     }

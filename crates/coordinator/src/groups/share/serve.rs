@@ -13,7 +13,7 @@ use crate::groups::consumer::{MemberOf, Refusal, Wait};
 use crate::groups::consumer_protocol::Partitions;
 use crate::groups::pace::{calming_interval, settling_interval};
 use crate::groups::state::share::ShareGroup;
-use crate::groups::{Groups, Reply, ShareTopicsChange, State, Turn};
+use crate::groups::{EventContext, Groups, Reply, ShareTopicsChange, State};
 use crate::runtime::Origin;
 use crate::{Client, Incident, Missed};
 
@@ -37,52 +37,51 @@ pub(in crate::groups) fn refused_share_heartbeat(
 impl Groups {
     pub(in crate::groups) fn share_heartbeat(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &ShareGroupHeartbeatRequest,
     ) {
-        let reply = self.take_share_heartbeat(turn, origin, request);
+        let reply = self.take_share_heartbeat(ctx, origin, request);
         let reply = reply.unwrap_or_else(|refusal| refused_share_heartbeat(refusal.code, Some(refusal.message.into())));
-        turn.reply(origin.request, Reply::ShareGroupHeartbeat(Box::new(reply)));
+        ctx.reply(origin.request, Reply::ShareGroupHeartbeat(Box::new(reply)));
     }
 
     fn take_share_heartbeat(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &ShareGroupHeartbeatRequest,
     ) -> Result<ShareGroupHeartbeatResponse, Refusal> {
         check(request)?;
         let (group_id, image) = (&request.group_id, Arc::clone(&self.image));
-        let stored = share_group(turn.state, group_id);
+        let stored = share_group(ctx.state, group_id);
         if stored.is_none() {
-            let is_other = self.has_group(turn.state, group_id);
+            let is_other = self.has_group(ctx.state, group_id);
             if is_other || request.member_epoch != 0 {
                 let what = if is_other { "is not a share group" } else { "not found" };
                 return Err(Refusal::new(ErrorCode::GroupIdNotFound, format!("Group {group_id} {what}.")));
             }
         }
         let group = stored.map_or_else(|| Cow::Owned(ShareGroup::default()), Cow::Borrowed);
-        let mut draft =
-            Draft { id: group_id.detached(), group, records: Vec::new(), image: &image, now: turn.now.wall };
+        let mut draft = Draft { id: group_id.detached(), group, records: Vec::new(), image: &image, now: ctx.now.wall };
         let answer = ShareGroupHeartbeatResponse {
             member_id: Some(request.member_id.clone()),
             member_epoch: request.member_epoch,
             ..ShareGroupHeartbeatResponse::default()
         };
-        let config = &turn.config.share;
+        let config = &ctx.config.share;
         let assignments = config.assignment_interval(&image, group_id);
         let topics_differ = self.share_topics_differ(&mut draft);
         if request.member_epoch == LEAVES {
             draft.remove(&request.member_id, assignments)?;
-            turn.write(draft.records);
+            ctx.write(draft.records);
             return Ok(answer);
         }
         let partitions = draft.beat(request, origin, config.max_size, assignments, topics_differ)?;
         let member_id = request.member_id.detached();
-        let (of, now) = (MemberOf(&draft.id, &member_id), turn.now.monotonic);
+        let (of, now) = (MemberOf(&draft.id, &member_id), ctx.now.monotonic);
         let session = config.session_timeout(&image, group_id);
-        self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
+        self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
         let (configured, members) = (config.heartbeat_interval(&image, group_id), draft.group.size());
         let wanted = match draft.assignment_in(assignments) {
             Some(wait) => wait.max(settling_interval(members)),
@@ -91,8 +90,8 @@ impl Groups {
         };
         let heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
         let member_epoch = draft.group.member(&request.member_id).map_or(0, |member| member.epoch());
-        self.initialize_share_partitions(turn, &draft.id, &draft.group);
-        turn.write(draft.records);
+        self.initialize_share_partitions(ctx, &draft.id, &draft.group);
+        ctx.write(draft.records);
         Ok(ShareGroupHeartbeatResponse {
             member_epoch,
             heartbeat_interval_ms,
@@ -114,43 +113,53 @@ impl Groups {
     }
 
     /// Starts the timers of all members of a share group, with their full timeouts.
-    pub(in crate::groups) fn expect_share_members(&mut self, turn: &mut Turn<'_>, group_id: &Str, group: &ShareGroup) {
-        let session = turn.config.share.session_timeout(&self.image, group_id);
+    pub(in crate::groups) fn expect_share_members(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        group_id: &Str,
+        group: &ShareGroup,
+    ) {
+        let session = ctx.config.share.session_timeout(&self.image, group_id);
         for (member_id, _) in group.members() {
             let of = MemberOf(group_id, member_id);
-            self.member_timers.restart(turn.deadlines, of, Wait::Session, turn.now.monotonic, session);
+            self.member_timers.restart(ctx.deadlines, of, Wait::Session, ctx.now.monotonic, session);
         }
     }
 
     /// Removes a member whose session has ended.
-    pub(in crate::groups) fn share_session_ended(&mut self, turn: &mut Turn<'_>, group_id: &Str, member_id: &Str) {
-        let Some(group) = share_group(turn.state, group_id) else { return };
+    pub(in crate::groups) fn share_session_ended(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        group_id: &Str,
+        member_id: &Str,
+    ) {
+        let Some(group) = share_group(ctx.state, group_id) else { return };
         let Some(known) = group.member(member_id).and_then(|member| member.subscription.as_ref()) else { return };
         let client =
             Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
         let image = Arc::clone(&self.image);
-        let (group, now) = (Cow::Borrowed(group), turn.now.wall);
+        let (group, now) = (Cow::Borrowed(group), ctx.now.wall);
         let mut draft = Draft { id: group_id.clone(), group, records: Vec::new(), image: &image, now };
         self.share_topics_differ(&mut draft);
-        if draft.remove(member_id, turn.config.share.assignment_interval(&image, group_id)).is_ok() {
-            let timeout = turn.config.share.session_timeout(&image, group_id);
-            turn.report(Incident::Expelled { group: group_id.clone(), client, missed: Missed::Heartbeat, timeout });
-            turn.write(draft.records);
-            self.check_again(turn, MemberOf(group_id, member_id), Wait::Session);
+        if draft.remove(member_id, ctx.config.share.assignment_interval(&image, group_id)).is_ok() {
+            let timeout = ctx.config.share.session_timeout(&image, group_id);
+            ctx.report(Incident::Expelled { group: group_id.clone(), client, missed: Missed::Heartbeat, timeout });
+            ctx.write(draft.records);
+            self.check_again(ctx, MemberOf(group_id, member_id), Wait::Session);
         }
     }
 
-    pub(in crate::groups) fn describe_share_group(&self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
-        let described = match share_group(turn.state, group_id) {
+    pub(in crate::groups) fn describe_share_group(&self, ctx: &mut EventContext<'_>, origin: &Origin, group_id: &Str) {
+        let described = match share_group(ctx.state, group_id) {
             Some(group) => group.describe(group_id, &self.image),
             None => {
-                let is_other = self.has_group(turn.state, group_id);
+                let is_other = self.has_group(ctx.state, group_id);
                 let what = if is_other { "is not a share group" } else { "not found" };
                 let message = Str::from(format!("Group {group_id} {what}."));
                 refused_share_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
             }
         };
-        turn.reply(origin.request, Reply::DescribeShareGroup(Box::new(described)));
+        ctx.reply(origin.request, Reply::DescribeShareGroup(Box::new(described)));
     }
 
     /// Applies `change`, then answers with the topics for which partition leaders may have stored
@@ -158,19 +167,19 @@ impl Groups {
     /// its first member starts.
     pub(in crate::groups) fn share_group_topics(
         &self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         group_id: &Str,
         change: &ShareTopicsChange,
     ) {
-        let answer = match share_group(turn.state, group_id) {
-            None if change.added.is_empty() || self.has_group(turn.state, group_id) => Err(ErrorCode::GroupIdNotFound),
+        let answer = match share_group(ctx.state, group_id) {
+            None if change.added.is_empty() || self.has_group(ctx.state, group_id) => Err(ErrorCode::GroupIdNotFound),
             Some(group) if *change != ShareTopicsChange::default() && !group.is_empty() => {
                 Err(ErrorCode::NonEmptyGroup)
             }
             stored => {
                 let image = Arc::clone(&self.image);
-                let (group, now) = (stored.map(Cow::Borrowed).unwrap_or_default(), turn.now.wall);
+                let (group, now) = (stored.map(Cow::Borrowed).unwrap_or_default(), ctx.now.wall);
                 let mut draft = Draft { id: group_id.detached(), group, records: Vec::new(), image: &image, now };
                 if stored.is_none() {
                     draft.start_epoch();
@@ -179,11 +188,11 @@ impl Groups {
                 let topics = draft.group.stored_topics();
                 let topics = topics.map(|(id, name, partitions)| (id, name.clone(), partitions.to_vec())).collect();
                 let reply = (draft.group.is_empty(), draft.group.epoch(), topics);
-                turn.write(draft.records);
+                ctx.write(draft.records);
                 Ok(reply)
             }
         };
-        turn.reply(origin.request, Reply::ShareGroupTopics(answer));
+        ctx.reply(origin.request, Reply::ShareGroupTopics(answer));
     }
 }
 

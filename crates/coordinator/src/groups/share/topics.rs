@@ -21,7 +21,7 @@ use raftsman_types::{TopicId, Uuid};
 use super::heartbeat::Draft;
 use super::share_group;
 use crate::groups::state::share::{ShareChange, ShareGroup};
-use crate::groups::{Call, Groups, ShareTopicsChange, Subject, Turn};
+use crate::groups::{Call, EventContext, Groups, ShareTopicsChange, Subject};
 
 /// How long a group waits for the answer to an initialization before it asks again.
 const ASK_AGAIN: Duration = Duration::from_secs(10);
@@ -120,24 +120,33 @@ impl ShareGroup {
 impl Groups {
     /// Asks the share coordinator to store the start offsets of a group's new partitions, unless
     /// such a call is under way.
-    pub(super) fn initialize_share_partitions(&mut self, turn: &mut Turn<'_>, group_id: &Str, group: &ShareGroup) {
-        let now = turn.now.monotonic;
+    pub(super) fn initialize_share_partitions(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        group_id: &Str,
+        group: &ShareGroup,
+    ) {
+        let now = ctx.now.monotonic;
         let is_under_way = self.share_initializations.get(group_id).is_some_and(|until| now < *until);
         if is_under_way || group.initializing().next().is_none() {
             return;
         }
         self.share_initializations.insert(group_id.clone(), now + ASK_AGAIN);
         let asked = NewSharePartitions { group_id: group_id.clone(), partitions: group.initializing().collect() };
-        turn.call_if_written(Call::InitializeSharePartitions(asked));
+        ctx.call_if_written(Call::InitializeSharePartitions(asked));
     }
 
     /// Starts an epoch in which these partitions are assigned, unless one still waits for its
     /// assignment. The next heartbeat asks again for the rest.
-    pub(in crate::groups) fn share_partitions_initialized(&mut self, turn: &mut Turn<'_>, done: NewSharePartitions) {
+    pub(in crate::groups) fn share_partitions_initialized(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        done: NewSharePartitions,
+    ) {
         let NewSharePartitions { group_id, partitions } = done;
         self.share_initializations.remove(&group_id);
-        turn.judge_by([Subject::Members(group_id.clone())]);
-        let Some(group) = share_group(turn.state, &group_id) else { return };
+        ctx.judge_by([Subject::Members(group_id.clone())]);
+        let Some(group) = share_group(ctx.state, &group_id) else { return };
         let Some(known) = group.topics.as_deref() else { return };
         let (done, mut next) = (BTreeSet::from_iter(partitions), known.clone());
         next.initializing_topics.retain_mut(|topic| {
@@ -145,14 +154,14 @@ impl Groups {
             !topic.partitions.is_empty()
         });
         if next != *known {
-            let (group, now) = (Cow::Borrowed(group), turn.now.wall);
+            let (group, now) = (Cow::Borrowed(group), ctx.now.wall);
             let mut draft = Draft { id: group_id, group, records: Vec::new(), image: &self.image, now };
             draft.write(ShareChange::Topics(Some(Arc::new(next))));
             draft.note_created_partitions();
             if !draft.is_behind() {
                 draft.start_epoch();
             }
-            turn.write(draft.records);
+            ctx.write(draft.records);
         }
     }
 }

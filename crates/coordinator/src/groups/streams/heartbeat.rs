@@ -12,7 +12,7 @@ use raftsman_types::{ErrorCode, listed};
 
 use super::progress::Progress;
 use super::survey::Survey;
-use super::topology::{Obstacle, TOPICS_IN_MESSAGES};
+use super::topology::{TOPICS_IN_MESSAGES, TopologyError};
 use super::{Draft, check, describe, endpoints};
 use crate::groups::consumer::{DecisionInputs, Refusal};
 use crate::groups::pace::{calming_interval, settling_interval};
@@ -83,7 +83,7 @@ pub(super) fn beat(
     let has_changed = note_member(draft, beat) || has_new_topology || has_warmed_up(&draft.group, beat, acceptable_lag);
     let known = beat.survey.filter(|survey| survey.has_topology_of(&draft.group));
     let survey = known.map_or_else(|| Arc::new(Survey::of(&draft.group, view.image)), Arc::clone);
-    if let Err(Obstacle::Invalid(message)) = &survey.plan {
+    if let Err(TopologyError::Invalid(message)) = &survey.plan {
         return Err(Refusal::new(ErrorCode::StreamsInvalidTopology, message.as_str()));
     }
     draft.follow(view, has_changed, &survey);
@@ -113,7 +113,7 @@ pub(super) fn beat(
         status.push(condition(Condition::AssignmentDelayed, detail));
     }
     status.extend(stale_topology(&draft.group, id));
-    let missing = obstacle_status(&mut status, survey.plan.as_ref().err().cloned(), beat.failure);
+    let missing = topology_status(&mut status, survey.plan.as_ref().err().cloned(), beat.failure);
     let mut response = StreamsGroupHeartbeatResponse {
         member_id: id.clone(),
         member_epoch: current.epoch,
@@ -174,14 +174,18 @@ fn stale_topology(group: &StreamsGroup, member_id: &str) -> Option<Status> {
 }
 
 /// Says why there are no tasks. Returns the internal topics that have to be created.
-fn obstacle_status(status: &mut Vec<Status>, obstacle: Option<Obstacle>, failure: Option<&str>) -> Vec<CreatableTopic> {
-    match obstacle {
-        None | Some(Obstacle::Invalid(_)) => {}
-        Some(Obstacle::MissingSources(detail)) => status.push(condition(Condition::MissingSourceTopics, detail)),
-        Some(Obstacle::WronglyPartitioned(detail)) => {
+fn topology_status(
+    status: &mut Vec<Status>,
+    topology_error: Option<TopologyError>,
+    failure: Option<&str>,
+) -> Vec<CreatableTopic> {
+    match topology_error {
+        None | Some(TopologyError::Invalid(_)) => {}
+        Some(TopologyError::MissingSources(detail)) => status.push(condition(Condition::MissingSourceTopics, detail)),
+        Some(TopologyError::WronglyPartitioned(detail)) => {
             status.push(condition(Condition::IncorrectlyPartitionedTopics, detail));
         }
-        Some(Obstacle::MissingInternal(topics)) => {
+        Some(TopologyError::MissingInternal(topics)) => {
             let names = listed(topics.iter().map(|topic| &topic.name), TOPICS_IN_MESSAGES);
             let failure = failure.map(|why| format!("; creation failed: {why}")).unwrap_or_default();
             let detail = format!("Internal topics are missing: {names}{failure}");

@@ -15,7 +15,7 @@ use super::{Draft, TopicsToCreate, refused_description};
 use crate::groups::consumer::{DecisionInputs, MemberOf, Refusal, Wait, consumer_group};
 use crate::groups::state::consumer::JOINS;
 use crate::groups::state::streams::{Member, StreamsGroup};
-use crate::groups::{Call, Groups, Record, Reply, State, Subscriber, Turn};
+use crate::groups::{Call, EventContext, Groups, Record, Reply, State, Subscriber};
 use crate::runtime::Origin;
 use crate::{Client, Incident};
 
@@ -46,38 +46,38 @@ fn not_creatable<'a>(image: &MetadataImage, member: &Subscriber, missing: &'a [C
 impl Groups {
     pub(in crate::groups) fn streams_heartbeat(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &StreamsGroupHeartbeatRequest,
         creator: &Subscriber,
     ) {
         let taken = match check_heartbeat(request) {
-            Ok(()) if request.member_epoch < JOINS => self.leave_streams_group(turn, request),
-            Ok(()) => self.take_streams_heartbeat(turn, origin, request, creator),
+            Ok(()) if request.member_epoch < JOINS => self.leave_streams_group(ctx, request),
+            Ok(()) => self.take_streams_heartbeat(ctx, origin, request, creator),
             Err(refusal) => Err(refusal),
         };
         let reply = taken.unwrap_or_else(|refusal| refused_heartbeat(refusal.code, Some(refusal.message.into())));
-        turn.reply(origin.request, Reply::StreamsGroupHeartbeat(Box::new(reply)));
+        ctx.reply(origin.request, Reply::StreamsGroupHeartbeat(Box::new(reply)));
     }
 
     fn take_streams_heartbeat(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &StreamsGroupHeartbeatRequest,
         creator: &Subscriber,
     ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
-        let (group_id, now) = (&request.group_id, turn.now.monotonic);
+        let (group_id, now) = (&request.group_id, ctx.now.monotonic);
         let image = Arc::clone(&self.image);
-        let view = DecisionInputs { now: turn.now, config: turn.config, image: &image };
-        let stored = streams_group(turn.state, group_id);
+        let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &image };
+        let stored = streams_group(ctx.state, group_id);
         if stored.is_none() {
-            self.check_name_is_free(turn.state, request)?;
+            self.check_name_is_free(ctx.state, request)?;
         }
         let mut draft = Draft::of(group_id, stored).in_cluster(&image);
         let member_id = request.member_id.detached();
         let before = draft.group.member(&member_id).cloned();
-        let delay = turn.config.streams.initial_rebalance_delay(&image, group_id);
+        let delay = ctx.config.streams.initial_rebalance_delay(&image, group_id);
         let soft = self.streams.get(group_id);
         let first_assignment = match soft {
             _ if draft.group.is_empty() => now + delay,
@@ -117,16 +117,16 @@ impl Groups {
             soft.failure = None;
         } else if soft.may_create(now) {
             let (group_id, creator) = (draft.id.clone(), creator.caller.clone());
-            turn.call_if_written(Call::CreateTopics(TopicsToCreate { group_id, topics: taken.missing, creator }));
+            ctx.call_if_written(Call::CreateTopics(TopicsToCreate { group_id, topics: taken.missing, creator }));
         }
-        let session = turn.config.streams.session_timeout(&image, group_id);
+        let session = ctx.config.streams.session_timeout(&image, group_id);
         let (of, configured) =
-            (MemberOf(&draft.id, &member_id), turn.config.streams.heartbeat_interval(&image, group_id));
-        self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
+            (MemberOf(&draft.id, &member_id), ctx.config.streams.heartbeat_interval(&image, group_id));
+        self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
         response.heartbeat_interval_ms =
             self.member_timers.next_interval_ms(of, now, taken.wanted_interval, configured);
-        self.time_task_revocation(turn, &draft, &member_id, before.as_ref());
-        self.write_streams_group(turn, draft);
+        self.time_task_revocation(ctx, &draft, &member_id, before.as_ref());
+        self.write_streams_group(ctx, draft);
         Ok(response)
     }
 
@@ -145,18 +145,18 @@ impl Groups {
 
     fn leave_streams_group(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         request: &StreamsGroupHeartbeatRequest,
     ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
         let group_id = &request.group_id;
-        let group = streams_group(turn.state, group_id).ok_or_else(|| not_found(group_id))?;
+        let group = streams_group(ctx.state, group_id).ok_or_else(|| not_found(group_id))?;
         let mut draft = Draft::of(group_id, Some(group)).in_cluster(&self.image);
         let response = leave(&mut draft, request)?;
         if request.shutdown_application {
             self.streams.entry(draft.id.clone()).or_default().shutdown_asked_by(Some(&request.member_id));
         }
         self.member_gone(&draft, &request.member_id);
-        turn.write(draft.records);
+        ctx.write(draft.records);
         Ok(response)
     }
 
@@ -172,36 +172,36 @@ impl Groups {
     /// Starts the rebalance timeout for a member that has to revoke tasks, or cancels it.
     fn time_task_revocation(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         draft: &Draft<'_>,
         member_id: &Str,
         before: Option<&Member>,
     ) {
         let of = MemberOf(&draft.id, member_id);
         let Some(member) = draft.group.member(member_id).filter(|member| member.is_revoking()) else {
-            self.member_timers.cancel(turn.deadlines, of, Wait::Revocation);
+            self.member_timers.cancel(ctx.deadlines, of, Wait::Revocation);
             return;
         };
         let goes_on = before.is_some_and(|before| before.is_revoking() && before.epoch() == member.epoch());
         if !goes_on || !self.member_timers.is_set(of, Wait::Revocation) {
             let lasts = member.rebalance_timeout();
-            self.member_timers.restart(turn.deadlines, of, Wait::Revocation, turn.now.monotonic, lasts);
+            self.member_timers.restart(ctx.deadlines, of, Wait::Revocation, ctx.now.monotonic, lasts);
         }
     }
 
     /// Starts the timers of all members of a streams group, with their full timeouts.
     pub(in crate::groups) fn expect_streams_members(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         group_id: &Str,
         group: &StreamsGroup,
     ) {
-        let (session, now) = (turn.config.streams.session_timeout(&self.image, group_id), turn.now.monotonic);
+        let (session, now) = (ctx.config.streams.session_timeout(&self.image, group_id), ctx.now.monotonic);
         for (member_id, member) in group.members() {
             let of = MemberOf(group_id, member_id);
-            self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
+            self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
             if member.is_revoking() {
-                self.member_timers.restart(turn.deadlines, of, Wait::Revocation, now, member.rebalance_timeout());
+                self.member_timers.restart(ctx.deadlines, of, Wait::Revocation, now, member.rebalance_timeout());
             }
         }
     }
@@ -209,56 +209,66 @@ impl Groups {
     /// Removes a member that has missed a deadline.
     pub(in crate::groups) fn streams_member_late(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut EventContext<'_>,
         group_id: &Str,
         member_id: &Str,
         wait: Wait,
     ) {
-        let Some(group) = streams_group(turn.state, group_id) else { return };
+        let Some(group) = streams_group(ctx.state, group_id) else { return };
         let Some(member) = group.member(member_id) else { return };
         let Some(known) = &member.metadata else { return };
-        let session = turn.config.streams.session_timeout(&self.image, group_id);
+        let session = ctx.config.streams.session_timeout(&self.image, group_id);
         let timeout = if wait == Wait::Session { session } else { member.rebalance_timeout() };
         let client =
             Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
-        turn.report(Incident::Expelled { group: group_id.clone(), client, missed: wait.into(), timeout });
+        ctx.report(Incident::Expelled { group: group_id.clone(), client, missed: wait.into(), timeout });
         let mut draft = Draft::of(group_id, Some(group));
         draft.remove(member_id);
         self.member_gone(&draft, member_id);
-        turn.write(draft.records);
-        self.check_again(turn, MemberOf(group_id, member_id), wait);
+        ctx.write(draft.records);
+        self.check_again(ctx, MemberOf(group_id, member_id), wait);
     }
 
     /// Writes a streams group's records, and removes the empty classic group of that name if there
     /// is one.
-    fn write_streams_group(&mut self, turn: &mut Turn<'_>, draft: Draft<'_>) {
-        let Some(mut classic) = self.classic.remove(&draft.id) else { return turn.write(draft.records) };
-        classic.cancel_timers(turn.deadlines);
-        if turn.state.group(&draft.id).is_some_and(|stored| stored.metadata.is_some()) {
-            turn.write_remembered(Record::Group { group: draft.id.clone(), value: None });
+    fn write_streams_group(&mut self, ctx: &mut EventContext<'_>, draft: Draft<'_>) {
+        let Some(mut classic) = self.classic.remove(&draft.id) else { return ctx.write(draft.records) };
+        classic.cancel_timers(ctx.deadlines);
+        if ctx.state.group(&draft.id).is_some_and(|stored| stored.metadata.is_some()) {
+            ctx.write_remembered(Record::Group { group: draft.id.clone(), value: None });
         }
-        draft.records.into_iter().for_each(|record| turn.write_remembered(record));
+        draft.records.into_iter().for_each(|record| ctx.write_remembered(record));
     }
 
-    pub(in crate::groups) fn describe_streams_group(&self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
+    pub(in crate::groups) fn describe_streams_group(
+        &self,
+        ctx: &mut EventContext<'_>,
+        origin: &Origin,
+        group_id: &Str,
+    ) {
         let nothing = std::collections::HashMap::new();
-        let described = match streams_group(turn.state, group_id) {
+        let described = match streams_group(ctx.state, group_id) {
             Some(group) => group.describe(group_id, self.streams.get(group_id).map_or(&nothing, |soft| &soft.progress)),
             None => {
-                let exists = self.has_group(turn.state, group_id);
+                let exists = self.has_group(ctx.state, group_id);
                 let what = if exists { "is not a streams group" } else { "not found" };
                 let message = Str::from(format!("Group {group_id} {what}."));
                 refused_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
             }
         };
-        turn.reply(origin.request, Reply::DescribeStreamsGroup(Box::new(described)));
+        ctx.reply(origin.request, Reply::DescribeStreamsGroup(Box::new(described)));
     }
 
     /// Records whether internal topics were created. Members learn of it with their next
     /// heartbeats.
-    pub(in crate::groups) fn topics_created(&mut self, turn: &Turn<'_>, group_id: &Str, failure: Option<String>) {
+    pub(in crate::groups) fn topics_created(
+        &mut self,
+        ctx: &EventContext<'_>,
+        group_id: &Str,
+        failure: Option<String>,
+    ) {
         if let Some(soft) = self.streams.get_mut(group_id) {
-            soft.created(turn.now.monotonic, failure);
+            soft.created(ctx.now.monotonic, failure);
         }
     }
 }

@@ -6,7 +6,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_records::StreamsGroupTopologyValue;
 
 use super::topology;
-use super::topology::{Obstacle, TaskPlan};
+use super::topology::{TaskPlan, TopologyError};
 use crate::groups::consumer::hash_topics;
 use crate::groups::state::streams::StreamsGroup;
 
@@ -17,7 +17,7 @@ pub(super) struct Survey {
     topology: Arc<StreamsGroupTopologyValue>,
     needed: BTreeSet<Str>,
     pub metadata_hash: i64,
-    pub plan: Result<TaskPlan, Obstacle>,
+    pub plan: Result<TaskPlan, TopologyError>,
 }
 
 impl Survey {

@@ -28,7 +28,7 @@ pub(super) struct SubtopologyTasks {
 
 /// Why there can be no tasks.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Obstacle {
+pub(super) enum TopologyError {
     /// Topics that the application's owner has to create.
     MissingSources(String),
     /// Topics that have to have the same number of partitions and do not.
@@ -40,13 +40,13 @@ pub(super) enum Obstacle {
 }
 
 /// Finds the number of tasks of each subtopology: the partitions of its widest input.
-pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) -> Result<TaskPlan, Obstacle> {
+pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) -> Result<TaskPlan, TopologyError> {
     let mut counts = Counts::new(topology, image);
     let sources = topology.subtopologies.iter().flat_map(|subtopology| &subtopology.source_topics);
     let missing: BTreeSet<&Str> =
         sources.filter(|name| !counts.is_internal(name) && counts.existing(name).is_none()).collect();
     if !missing.is_empty() {
-        return Err(Obstacle::MissingSources(format!(
+        return Err(TopologyError::MissingSources(format!(
             "Source topics {} are missing.",
             listed(missing, TOPICS_IN_MESSAGES)
         )));
@@ -57,7 +57,7 @@ pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) 
     for subtopology in &topology.subtopologies {
         let widest = inputs(subtopology).filter_map(|name| counts.of(name)).max();
         let id = &subtopology.subtopology_id;
-        let tasks = widest.ok_or_else(|| Obstacle::Invalid(format!("Subtopology {id} reads no topic.")))?;
+        let tasks = widest.ok_or_else(|| TopologyError::Invalid(format!("Subtopology {id} reads no topic.")))?;
         plan.insert(
             id.clone(),
             SubtopologyTasks { tasks, is_stateful: !subtopology.state_changelog_topics.is_empty() },
@@ -75,12 +75,12 @@ pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) 
             None => missing.push(creatable(topic, needed)),
             Some(found) if found != needed => {
                 let message = format!("The internal topic {name} has {found} partitions, and needs {needed}.");
-                return Err(Obstacle::WronglyPartitioned(message));
+                return Err(TopologyError::WronglyPartitioned(message));
             }
             Some(_) => {}
         }
     }
-    if missing.is_empty() { Ok(plan) } else { Err(Obstacle::MissingInternal(missing)) }
+    if missing.is_empty() { Ok(plan) } else { Err(TopologyError::MissingInternal(missing)) }
 }
 
 fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic {
@@ -127,7 +127,7 @@ impl<'a> Counts<'a> {
 
     /// Gives each repartition topic as many partitions as the widest input of the subtopologies
     /// that write to it.
-    fn follow_sources(&mut self) -> Result<(), Obstacle> {
+    fn follow_sources(&mut self) -> Result<(), TopologyError> {
         let mut writers: BTreeMap<&Str, Vec<&'a Subtopology>> = BTreeMap::new();
         for subtopology in &self.topology.subtopologies {
             subtopology
@@ -154,7 +154,7 @@ impl<'a> Counts<'a> {
             }
             if found.is_empty() {
                 let topics = listed(open, TOPICS_IN_MESSAGES);
-                return Err(Obstacle::Invalid(format!(
+                return Err(TopologyError::Invalid(format!(
                     "Nothing says how many partitions these topics need: {topics}."
                 )));
             }
@@ -163,7 +163,7 @@ impl<'a> Counts<'a> {
     }
 
     /// Brings topics that are joined to the same number of partitions, as far as it is not fixed.
-    fn align_copartitions(&mut self) -> Result<(), Obstacle> {
+    fn align_copartitions(&mut self) -> Result<(), TopologyError> {
         for subtopology in &self.topology.subtopologies {
             for group in &subtopology.copartition_groups {
                 self.align(subtopology, group)?;
@@ -172,10 +172,10 @@ impl<'a> Counts<'a> {
         Ok(())
     }
 
-    fn align(&mut self, subtopology: &'a Subtopology, group: &CopartitionGroup) -> Result<(), Obstacle> {
+    fn align(&mut self, subtopology: &'a Subtopology, group: &CopartitionGroup) -> Result<(), TopologyError> {
         let out_of_range = || {
             let id = &subtopology.subtopology_id;
-            Obstacle::Invalid(format!("A copartition group of subtopology {id} names a topic that is not there."))
+            TopologyError::Invalid(format!("A copartition group of subtopology {id} names a topic that is not there."))
         };
         let (mut sources, mut between) = (BTreeMap::new(), Vec::new());
         for index in &group.source_topics {
@@ -192,7 +192,7 @@ impl<'a> Counts<'a> {
             let mut asked = between.iter().filter_map(|topic| Some((&topic.name, fixed(topic)?)));
             if let Some((name, asked)) = asked.find(|(_, asked)| *asked != count) {
                 // Kafka's wording, which applications match on.
-                return Err(Obstacle::WronglyPartitioned(format!(
+                return Err(TopologyError::WronglyPartitioned(format!(
                     "Number of partitions [{asked}] of repartition topic [{name}] doesn't match number of partitions [{count}] of \
                      the source topic."
                 )));
@@ -206,7 +206,7 @@ impl<'a> Counts<'a> {
             let each = all_fixed.iter().map(|(name, count)| format!("{name} has {}", count.unwrap_or_default()));
             let each = each.collect::<Vec<_>>().join(", ");
             let message = format!("Topics that are read together need the same number of partitions: {each}.");
-            return Err(Obstacle::WronglyPartitioned(message));
+            return Err(TopologyError::WronglyPartitioned(message));
         }
         self.between.extend(between.into_iter().map(|topic| (&topic.name, Some(common))));
         Ok(())
@@ -277,12 +277,14 @@ mod tests {
         let subtopologies = lines.iter().enumerate().map(subtopology).collect();
         match plan(&StreamsGroupTopologyValue { epoch: 0, subtopologies }, &image(topics)) {
             Ok(plan) => plan.values().map(|work| work.tasks.to_string()).collect::<Vec<_>>().join(" "),
-            Err(Obstacle::MissingInternal(topics)) => {
+            Err(TopologyError::MissingInternal(topics)) => {
                 let topics = topics.iter().map(|topic| format!("{}={}", topic.name, topic.num_partitions));
                 format!("creates {}", topics.collect::<Vec<_>>().join(" "))
             }
             Err(
-                Obstacle::MissingSources(message) | Obstacle::WronglyPartitioned(message) | Obstacle::Invalid(message),
+                TopologyError::MissingSources(message)
+                | TopologyError::WronglyPartitioned(message)
+                | TopologyError::Invalid(message),
             ) => message,
         }
     }

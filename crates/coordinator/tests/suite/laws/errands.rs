@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use raftsman_coordinator::runtime::{
-    Deadlines, Input, Machine, Record, RecordError, RequestId, TransactionalProducer, Turn,
+    Deadlines, EventContext, Input, Machine, Record, RecordError, RequestId, TransactionalProducer,
 };
 use raftsman_protocol::{EncodeError, Reader, Str, Writer};
 use rand::Rng;
@@ -60,32 +60,32 @@ impl Machine for Errands {
         }
     }
 
-    fn load(turn: &mut Turn<'_, Errands>) -> Errands {
-        for (name, _) in turn.state.iter().filter(|(_, progress)| **progress == Progress::Sent) {
-            turn.deadlines.set(turn.now.monotonic, name, SendAgain);
+    fn load(ctx: &mut EventContext<'_, Errands>) -> Errands {
+        for (name, _) in ctx.state.iter().filter(|(_, progress)| **progress == Progress::Sent) {
+            ctx.deadlines.set(ctx.now.monotonic, name, SendAgain);
         }
         Errands::default()
     }
 
-    fn step(&mut self, turn: &mut Turn<'_, Errands>, input: Input<'_, Errands>, _rng: &mut dyn Rng) {
+    fn step(&mut self, ctx: &mut EventContext<'_, Errands>, input: Input<'_, Errands>, _rng: &mut dyn Rng) {
         match input {
-            Input::Request(origin, Request::Run(name)) => self.run(turn, origin.request, name),
+            Input::Request(origin, Request::Run(name)) => self.run(ctx, origin.request, name),
             Input::Request(origin, Request::Set(name, result, producer)) => {
                 let progress = Some(Progress::Done(*result));
-                turn.write_in_transaction(*producer, vec![Errand { name: name.clone(), progress }]);
-                turn.reply(origin.request, Some(*result));
+                ctx.write_in_transaction(*producer, vec![Errand { name: name.clone(), progress }]);
+                ctx.reply(origin.request, Some(*result));
             }
             Input::Request(origin, Request::Forget(name)) => {
-                self.finish(turn, name, None);
-                turn.reply(origin.request, None);
+                self.finish(ctx, name, None);
+                ctx.reply(origin.request, None);
             }
-            Input::Timer(name, SendAgain) => turn.call(name),
-            Input::CallResult((name, result)) => match turn.state.get(&name) {
-                Some(Progress::Sent) => self.finish(turn, &name, Some(result)),
+            Input::Timer(name, SendAgain) => ctx.call(name),
+            Input::CallResult((name, result)) => match ctx.state.get(&name) {
+                Some(Progress::Sent) => self.finish(ctx, &name, Some(result)),
                 // A transaction was faster.
                 Some(Progress::Done(earlier)) => {
-                    turn.judge_by([name.clone()]);
-                    self.reply_to_all(turn, &name, Some(*earlier));
+                    ctx.judge_by([name.clone()]);
+                    self.reply_to_all(ctx, &name, Some(*earlier));
                 }
                 None => {}
             },
@@ -95,9 +95,9 @@ impl Machine for Errands {
 
     fn replayed(&mut self, _record: &Errand, _deadlines: &mut Deadlines<SendAgain>) {}
 
-    fn refused(&mut self, turn: &mut Turn<'_, Errands>, name: &Str) -> Vec<RequestId> {
-        if turn.state.get(name) == Some(&Progress::Sent) {
-            turn.deadlines.set(turn.now.monotonic, name, SendAgain);
+    fn refused(&mut self, ctx: &mut EventContext<'_, Errands>, name: &Str) -> Vec<RequestId> {
+        if ctx.state.get(name) == Some(&Progress::Sent) {
+            ctx.deadlines.set(ctx.now.monotonic, name, SendAgain);
         }
         self.waiting.remove(name).unwrap_or_default()
     }
@@ -108,27 +108,27 @@ impl Machine for Errands {
 }
 
 impl Errands {
-    fn run(&mut self, turn: &mut Turn<'_, Errands>, request: RequestId, name: &Str) {
-        turn.judge_by([name.clone()]);
-        match turn.state.get(name) {
-            Some(Progress::Done(result)) => turn.reply(request, Some(*result)),
+    fn run(&mut self, ctx: &mut EventContext<'_, Errands>, request: RequestId, name: &Str) {
+        ctx.judge_by([name.clone()]);
+        match ctx.state.get(name) {
+            Some(Progress::Done(result)) => ctx.reply(request, Some(*result)),
             Some(Progress::Sent) => self.waiting.entry(name.clone()).or_default().push(request),
             None => {
                 self.waiting.entry(name.clone()).or_default().push(request);
-                turn.write_remembered(Errand { name: name.clone(), progress: Some(Progress::Sent) });
-                turn.call(name.clone());
+                ctx.write_remembered(Errand { name: name.clone(), progress: Some(Progress::Sent) });
+                ctx.call(name.clone());
             }
         }
     }
 
-    fn finish(&mut self, turn: &mut Turn<'_, Errands>, name: &Str, result: Option<i32>) {
-        turn.write_remembered(Errand { name: name.clone(), progress: result.map(Progress::Done) });
-        self.reply_to_all(turn, name, result);
+    fn finish(&mut self, ctx: &mut EventContext<'_, Errands>, name: &Str, result: Option<i32>) {
+        ctx.write_remembered(Errand { name: name.clone(), progress: result.map(Progress::Done) });
+        self.reply_to_all(ctx, name, result);
     }
 
-    fn reply_to_all(&mut self, turn: &mut Turn<'_, Errands>, name: &Str, result: Option<i32>) {
+    fn reply_to_all(&mut self, ctx: &mut EventContext<'_, Errands>, name: &Str, result: Option<i32>) {
         for request in self.waiting.remove(name).unwrap_or_default() {
-            turn.reply(request, result);
+            ctx.reply(request, result);
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, Survival};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, Survival};
 use raftsman_log::{CompactionLimits, LogConfig};
 use raftsman_types::WallTime;
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, Survival};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, Survival};
 use raftsman_log::{LogConfig, LogError};
 use raftsman_types::{LeaderEpoch, Offset};
 
@@ -156,7 +156,7 @@ fn a_torn_write_never_remains_before_a_later_append() {
 fn power_cut_while_creating_a_log() {
     let (before, _) = total_changes(Rig::new);
     for skip in 0..before {
-        let fs = raftsman_log::fs::MemoryFs::new();
+        let fs = raftsman_log::sim::MemoryFs::new();
         raftsman_log::fs::FileSystem::create_directories(&fs, std::path::Path::new("/data")).expect("made");
         raftsman_log::fs::FileSystem::sync_directory(&fs, std::path::Path::new("/")).expect("synced");
         fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::PowerCut });

@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use raftsman_log::LogConfig;
 use raftsman_log::dir::{CleanShutdown, LogDirectory};
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, Survival};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, Survival};
 use raftsman_types::{BrokerEpoch, LeaderEpoch, Offset, TopicPartition, WallTime};
 
 use super::compaction::{compacted, keyed, limits, newest_of_each_key, pass};

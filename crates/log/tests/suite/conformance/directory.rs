@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use raftsman_log::dir::{CleanShutdown, DirectoryError, LogDirectory, MetaProperties, PartitionDirectory};
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, MemoryFs, OpenMode};
+use raftsman_log::fs::{FileSystem, OpenMode};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_log::{FlushTicket, Log, LogConfig, LogError};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicId, TopicPartition, Uuid};
 

@@ -1,6 +1,6 @@
 //! Flushes run in parallel with the log and must still guarantee what they report.
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_log::{LogConfig, LogError};
 use raftsman_types::{ErrorCode, LeaderEpoch, WallTime};
 

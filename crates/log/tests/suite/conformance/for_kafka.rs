@@ -6,8 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use raftsman_log::dir::{CleanShutdown, Handover, LogDirectory, MetaProperties};
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, MemoryFs, OpenMode};
+use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::raw::time_index_entries;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_log::{GroupTicket, LogConfig};
 use raftsman_types::{BrokerEpoch, BrokerId, Offset, TopicIdPartition, TopicPartition};
 

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, MemoryFs, OpenMode, Survival};
+use raftsman_log::fs::{FileSystem, OpenMode};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs, Survival};
 use raftsman_log::{GroupTicket, Log, LogConfig, LogError};
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use raftsman_log::fs::Survival;
+use raftsman_log::sim::Survival;
 use raftsman_log::{AppendInfo, CompactionLimits, LogConfig, TransactionMarker};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch};
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallTime};

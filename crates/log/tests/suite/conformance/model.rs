@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use proptest::collection::vec;
 use proptest::prelude::*;
-use raftsman_log::fs::Survival;
+use raftsman_log::sim::Survival;
 use raftsman_log::{FlushTicket, LogConfig, ReadError};
 use raftsman_records::RecordBatch;
 use raftsman_types::{LeaderEpoch, Offset, WallTime};

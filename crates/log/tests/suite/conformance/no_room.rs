@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, MemoryFs};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_log::{AbortedTransaction, LogConfig, LogError};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch};
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallTime};

@@ -2,7 +2,7 @@
 
 use std::io::ErrorKind;
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_types::{LeaderEpoch, Offset};
 
 use super::rig::{NOW, Rig, batch, small_segments, stored_batch};

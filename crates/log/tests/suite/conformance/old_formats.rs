@@ -4,7 +4,8 @@ use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, Survival};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, Survival};
 use raftsman_log::{Log, LogConfig, LogError, LogOpening, OpeningWork, PreviousShutdown};
 use raftsman_records::{BatchBuilder, Compression, DownConverter, LegacyFormat, RecordBatch};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};

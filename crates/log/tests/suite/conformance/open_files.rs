@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use raftsman_log::dir::{LogDirectory, MetaProperties};
-use raftsman_log::fs::{BoundedFs, Fault, FaultPlan, FaultTarget, FileSystem, MemoryFs};
+use raftsman_log::fs::{BoundedFs, FileSystem};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_log::{AppendError, GroupTicket, Log, LogConfig, LogError, OpenFiles};
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 

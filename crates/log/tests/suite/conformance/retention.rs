@@ -2,7 +2,7 @@
 
 use std::io::ErrorKind;
 
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, Survival};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, Survival};
 use raftsman_log::{DeletedSegments, LogConfig, LogError};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_log::fs::{File, FileSystem, MemoryFs, OpenMode};
+use raftsman_log::fs::{File, FileSystem, OpenMode};
+use raftsman_log::sim::MemoryFs;
 use raftsman_log::{AppendInfo, Log, LogConfig, LogError, Recovery};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch, split_batches};
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicId, Uuid, WallTime};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_log::{CacheBudget, LogConfig};
 use raftsman_types::Offset;
 

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use raftsman_log::fs::{FileSystem, MemoryFs, OpenMode};
+use raftsman_log::fs::{FileSystem, OpenMode};
+use raftsman_log::sim::MemoryFs;
 
 /// The log directory that has all files.
 pub const ROOT: &str = "/data";

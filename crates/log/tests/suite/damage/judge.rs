@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
-use raftsman_log::fs::{FileSystem, MemoryFs};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::MemoryFs;
 use raftsman_log::{Log, LogConfig, LogError, ReadError};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch};
 use raftsman_types::{LeaderEpoch, Offset, TopicId, TopicPartition};

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_log::dir::{CleanShutdown, LogDirectory, MetaProperties};
-use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, MemoryFs};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_log::{CompactionLimits, Log, LogConfig, Stopped, Throttler};
 use raftsman_records::{BatchBuilder, Compression, end_transaction_marker};
 use raftsman_types::{

@@ -127,7 +127,7 @@ impl Partition {
         let request = self.start_request(deleted);
         let outcome = |state: &ReplicaState| match state.copying_epoch() == Some(deleted.leader_epoch) {
             true => Ok(state.tiered().map(|_| state.start())),
-            false => Err(state.absence().into()),
+            false => Err(state.unavailable().into()),
         };
         self.await_remote(|state| state.has_settled(&request).then(|| outcome(state))).await
     }

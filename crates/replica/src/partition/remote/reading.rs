@@ -8,7 +8,7 @@ use std::time::Duration;
 use raftsman_log::AbortedTransaction;
 use raftsman_metadata::RemoteLog;
 use raftsman_net::panics::contain;
-use raftsman_tiering::{Address, BucketError, Object, Reader, Unread};
+use raftsman_tiering::{Address, BucketError, Object, Reader, RemoteReadError};
 use raftsman_types::{LeaderEpoch, Offset, ProducerId};
 
 use super::cache::KEPT_IN_USE;
@@ -38,12 +38,12 @@ impl Partition {
         let batches = loop {
             match reader.read(read.fetch_offset, read.max_bytes, read.at_least_one) {
                 Ok(Some(batches)) => break batches,
-                Err(Unread::Missing(address)) if remote.cache.request(self, &address, false, now)? => {}
-                Err(Unread::Missing(_)) => {
+                Err(RemoteReadError::Missing(address)) if remote.cache.request(self, &address, false, now)? => {}
+                Err(RemoteReadError::Missing(_)) => {
                     remote.work.notify_one();
                     return Ok(Fetched { is_pending: true, ..fetched });
                 }
-                Ok(None) | Err(Unread::Undecodable) => return Err(FetchError::Damaged),
+                Ok(None) | Err(RemoteReadError::Undecodable) => return Err(FetchError::Damaged),
             }
         };
         if let Some(finished) = &batches.finished {
@@ -102,11 +102,11 @@ impl Partition {
                 Ok(Some((offset, timestamp_ms, leader_epoch))) => {
                     return Ok(Some(ListedOffset { offset, timestamp_ms, leader_epoch }));
                 }
-                Err(Unread::Missing(address)) => {
+                Err(RemoteReadError::Missing(address)) => {
                     let object = self.await_object(&address).await?;
                     objects.insert(address, object);
                 }
-                Err(Unread::Undecodable) => return Err(FetchError::Damaged),
+                Err(RemoteReadError::Undecodable) => return Err(FetchError::Damaged),
             }
         }
     }
@@ -130,8 +130,8 @@ impl Partition {
             let end = Reader { log: &log, objects: &|_| manifest.clone() }.epoch_end(epoch);
             match end {
                 Ok(end) => return Ok(end.or(local)),
-                Err(Unread::Missing(address)) => manifest = Some(self.await_object(&address).await?),
-                Err(Unread::Undecodable) => return Err(FetchError::Damaged),
+                Err(RemoteReadError::Missing(address)) => manifest = Some(self.await_object(&address).await?),
+                Err(RemoteReadError::Undecodable) => return Err(FetchError::Damaged),
             }
         }
     }

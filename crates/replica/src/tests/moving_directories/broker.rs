@@ -6,14 +6,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use raftsman_log::dir::{LogDirectory, MetaProperties};
-use raftsman_log::fs::{FileSystem, MemoryFs};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::{MetadataDelta, MetadataImage, PartitionImage, TopicImage};
 use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, MonotonicTime, TopicIdPartition, TopicPartition, Uuid, WallTime,
 };
 
 use super::super::cluster::{AT, batch, ids, registration};
-use crate::stepped::SteppedReplicas;
+use crate::sim::SteppedReplicas;
 use crate::{
     Acks, AppendOrigin, BoxFuture, Clock, ControllerLink, FetchRead, Isolation, IsrChange, IsrChangeFailure,
     IsrChangeResult, MoveReplicaError, ReplicaConfig,
@@ -155,7 +156,7 @@ impl Broker {
         self.clock.0.fetch_add(100, Ordering::Relaxed);
         self.replicas.run_housekeeping();
         for _ in 0..3 {
-            self.replicas.begin_flush().into_iter().for_each(crate::stepped::Flush::complete);
+            self.replicas.begin_flush().into_iter().for_each(crate::sim::Flush::complete);
         }
         if self.writes_behind {
             self.replicas.write_behind();

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use raftsman_log::fs::MemoryFs;
+use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::RecoveryState;
 use raftsman_types::{BrokerId, TopicPartition};
 

@@ -15,7 +15,8 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use raftsman_metadata::{ConfigResource, MetadataRecord, RemoteLog};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch, split_batches};
-use raftsman_tiering::{Bucket, BucketError, BucketFuture, Folder, MemoryBucket, StoredLog};
+use raftsman_tiering::sim::MemoryBucket;
+use raftsman_tiering::{Bucket, BucketError, BucketFuture, Folder, StoredLog};
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use tokio::time::Instant;
 

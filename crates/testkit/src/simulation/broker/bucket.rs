@@ -5,7 +5,7 @@ use std::task::{Context, Waker};
 use std::time::Duration;
 
 use raftsman_controller::decide::{AlterRemoteLogs, Reply, Request};
-use raftsman_replica::stepped::RemoteLogCommit;
+use raftsman_replica::sim::RemoteLogCommit;
 use raftsman_replica::{BoxFuture, IsrChangeFailure, RemoteConfig};
 
 use super::asks::{AskFailure, AskPurpose};

@@ -1,6 +1,6 @@
 use raftsman_metadata::MetadataImage;
 use raftsman_replica::DeleteRecordsError;
-use raftsman_replica::stepped::DeletionWait;
+use raftsman_replica::sim::DeletionWait;
 use raftsman_types::{BrokerEpoch, ErrorCode, Offset, TopicIdPartition};
 
 use super::BrokerProcess;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
-use raftsman_log::fs::{FileSystem, MemoryFs};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::MemoryFs;
 use raftsman_replica::DirectoryDescription;
 use raftsman_types::{BrokerId, DirectoryId, TopicPartition, Uuid};
 

@@ -1,8 +1,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::coordinator::stepped::{PendingRequest, SteppedGroups};
-use raftsman_broker::coordinator::{Asker, Verification};
+use raftsman_broker::coordinator::{RequestContext, Verification};
+use raftsman_broker::sim::{PendingRequest, SteppedGroups};
 use raftsman_coordinator::groups::{Bounded, ConsumerGroupConfig, CoordinatorConfig, Groups as GroupMachine, Request};
 use raftsman_coordinator::runtime::partition_for;
 use raftsman_metadata::{MetadataDelta, MetadataImage};
@@ -14,7 +14,7 @@ use super::{BrokerProcess, BrokerSetup};
 use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ClientResponse, ConnectionId, Endpoint, Frame, NodeTimer};
 use crate::simulation::invariants::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
-use raftsman_replica::stepped::SteppedReplicas;
+use raftsman_replica::sim::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};
 
 /// `offsets.commit.timeout.ms`.
@@ -40,7 +40,7 @@ pub(super) struct GroupCoordinator {
 struct HeldRequest {
     connection: ConnectionId,
     correlation: u64,
-    asker: Asker,
+    request_context: RequestContext,
     request: Request,
     verification: Option<Verification>,
     proof: ProofOfLeadership,
@@ -128,27 +128,27 @@ impl BrokerProcess {
         };
         let client_host = Str::from(format!("/{host}"));
         let version = if matches!(request, Request::OffsetCommit(_)) { COMMIT_VERSION } else { VERSION };
-        let asker = Asker { version, client_id: Str::from(host), client_host };
+        let request_context = RequestContext { version, client_id: Str::from(host), client_host };
         if let Some(proof) = self.groups.coordinator.proof_of_leadership(&request, &self.replicas) {
             return self.groups.unproven.push(HeldRequest {
                 connection,
                 correlation,
-                asker,
+                request_context,
                 request,
                 verification,
                 proof,
             });
         }
-        let question = self.groups.coordinator.ask(&asker, request, verification.as_ref());
+        let question = self.groups.coordinator.ask(&request_context, request, verification.as_ref());
         self.groups.questions.push((connection, correlation, question));
     }
 
     /// Processes the coordinator's queued work.
     pub(super) fn tend_groups(&mut self, env: &mut Environment) {
-        for HeldRequest { connection, correlation, asker, request, verification, .. } in
+        for HeldRequest { connection, correlation, request_context, request, verification, .. } in
             self.groups.unproven.extract_if(.., |unproven| unproven.proof.is_over())
         {
-            let question = self.groups.coordinator.ask(&asker, request, verification.as_ref());
+            let question = self.groups.coordinator.ask(&request_context, request, verification.as_ref());
             self.groups.questions.push((connection, correlation, question));
         }
         self.groups.coordinator.take_up_commits(&self.replicas);

@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raftsman_broker::coordinator::stepped::PendingCall;
+use raftsman_broker::sim::PendingCall;
 use raftsman_coordinator::runtime::TransactionEnd;
 use raftsman_coordinator::transactions::{CallResult, Markers, Partition, Transactions};
 use raftsman_replica::TransactionMarker;
-use raftsman_replica::stepped::{CommitState, CommitWait};
+use raftsman_replica::sim::{CommitState, CommitWait};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPartition};
 
 use super::BrokerProcess;

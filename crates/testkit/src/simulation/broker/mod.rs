@@ -24,10 +24,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_controller::decide::{Forwarded, KafkaRequest, Request};
-use raftsman_log::fs::MemoryFs;
+use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
-use raftsman_replica::stepped::{AcceptedStream, Cleaning, Flush, IsrRequest, SteppedReplicas};
+use raftsman_replica::sim::{AcceptedStream, Cleaning, Flush, IsrRequest, SteppedReplicas};
 use raftsman_replica::{Clock, OpenError, RefusedBatches, ReplicaConfig};
 use raftsman_types::{BrokerId, Caller, DirectoryId, IncarnationId, MonotonicTime, TopicIdPartition};
 

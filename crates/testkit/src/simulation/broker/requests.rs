@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use raftsman_controller::decide::{Reply, Request};
 use raftsman_records::BatchHeader;
-use raftsman_replica::stepped::{CommitState, CommitWait};
+use raftsman_replica::sim::{CommitState, CommitWait};
 use raftsman_replica::{Acks, AppendOrigin, Appended, FetchRead, Isolation, TransactionStatus, TransactionalBatch};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 

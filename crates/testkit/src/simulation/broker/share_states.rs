@@ -2,12 +2,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::coordinator::Asker;
-use raftsman_broker::coordinator::stepped::{PendingRequest, SteppedShareStates, is_temporary};
+use raftsman_broker::coordinator::RequestContext;
+use raftsman_broker::sim::{PendingRequest, SteppedShareStates, is_temporary};
 use raftsman_coordinator::runtime::{Machine, partition_for};
 use raftsman_coordinator::share_state::{Reply, Request, ShareState};
 use raftsman_protocol::Str;
-use raftsman_replica::stepped::SteppedReplicas;
+use raftsman_replica::sim::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};
 use raftsman_types::{BrokerId, ErrorCode, MonotonicTime};
 
@@ -174,8 +174,8 @@ impl BrokerProcess {
 
 impl ShareStates {
     fn put(&mut self, asked_by: ShareStateCaller, request: Request) {
-        let asker = Asker { version: 0, client_id: Str::default(), client_host: Str::default() };
-        let question = self.coordinator.ask(&asker, request);
+        let request_context = RequestContext { version: 0, client_id: Str::default(), client_host: Str::default() };
+        let question = self.coordinator.ask(&request_context, request);
         self.questions.push((asked_by, question));
     }
 }

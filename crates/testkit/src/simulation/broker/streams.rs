@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use raftsman_replica::stepped::FollowerStream;
+use raftsman_replica::sim::FollowerStream;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, MonotonicTime};
 

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use raftsman_broker::coordinator::stepped::SteppedCoordinator;
+use raftsman_broker::sim::SteppedCoordinator;
 use raftsman_coordinator::runtime::Machine;
 use raftsman_types::MonotonicTime;
 

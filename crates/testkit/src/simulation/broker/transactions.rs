@@ -2,8 +2,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::coordinator::Asker;
-use raftsman_broker::coordinator::stepped::{PendingCall, PendingRequest, SteppedTransactions};
+use raftsman_broker::coordinator::RequestContext;
+use raftsman_broker::sim::{PendingCall, PendingRequest, SteppedTransactions};
 use raftsman_controller::decide::{Reply as ControllerReply, Request as ControllerRequest};
 use raftsman_coordinator::runtime::{Machine, partition_for};
 use raftsman_coordinator::transactions::{
@@ -11,7 +11,7 @@ use raftsman_coordinator::transactions::{
 };
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
-use raftsman_replica::stepped::SteppedReplicas;
+use raftsman_replica::sim::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};
 use raftsman_types::{BrokerId, ErrorCode, ProducerId};
 
@@ -30,7 +30,7 @@ pub(super) struct TransactionCoordinator {
     pub coordinator: SteppedTransactions,
     questions: Vec<(TransactionCaller, PendingRequest<Transactions>)>,
     /// Requests that wait for proof that this broker still leads.
-    unproven: Vec<(TransactionCaller, Asker, Request, ProofOfLeadership)>,
+    unproven: Vec<(TransactionCaller, RequestContext, Request, ProofOfLeadership)>,
     /// Answers that are sent next.
     answered: Vec<(TransactionCaller, Reply)>,
     /// Calls that wait for an unused producer id.
@@ -100,11 +100,11 @@ impl BrokerProcess {
             self.transactions.answered.push((asked_by, refusal));
             return;
         }
-        let asker = Asker { version, client_id: Str::default(), client_host: Str::default() };
+        let request_context = RequestContext { version, client_id: Str::default(), client_host: Str::default() };
         match self.transactions.coordinator.proof_of_leadership(&request, &self.replicas) {
-            Some(proof) => self.transactions.unproven.push((asked_by, asker, request, proof)),
+            Some(proof) => self.transactions.unproven.push((asked_by, request_context, request, proof)),
             None => {
-                let question = self.transactions.coordinator.ask(&asker, request);
+                let question = self.transactions.coordinator.ask(&request_context, request);
                 self.transactions.questions.push((asked_by, question));
             }
         }
@@ -114,8 +114,10 @@ impl BrokerProcess {
     pub(super) fn tend_transactions(&mut self, env: &mut Environment) {
         let now = self.now();
         let transactions = &mut self.transactions;
-        for (asked_by, asker, request, _) in transactions.unproven.extract_if(.., |(.., proof)| proof.is_over()) {
-            transactions.questions.push((asked_by, transactions.coordinator.ask(&asker, request)));
+        for (asked_by, request_context, request, _) in
+            transactions.unproven.extract_if(.., |(.., proof)| proof.is_over())
+        {
+            transactions.questions.push((asked_by, transactions.coordinator.ask(&request_context, request)));
         }
         transactions.coordinator.take_up_commits(&self.replicas);
         for call in transactions.coordinator.take_calls() {

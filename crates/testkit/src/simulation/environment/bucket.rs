@@ -9,7 +9,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use raftsman_replica::Clock;
-use raftsman_tiering::{Bucket, BucketError, BucketFuture, MemoryBucket};
+use raftsman_tiering::sim::MemoryBucket;
+use raftsman_tiering::{Bucket, BucketError, BucketFuture};
 use raftsman_types::WallTime;
 use tokio::sync::oneshot;
 

@@ -1,12 +1,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use raftsman_broker::coordinator::stepped::{SteppedGroups, SteppedShareStates, SteppedTransactions};
+use raftsman_broker::sim::{SteppedGroups, SteppedShareStates, SteppedTransactions};
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_records::split_batches;
 use raftsman_replica::Isolation;
-use raftsman_replica::stepped::{LeaderInspection, ReplicaInspection, SteppedReplicas};
-use raftsman_tiering::MemoryBucket;
+use raftsman_replica::sim::{LeaderInspection, ReplicaInspection, SteppedReplicas};
+use raftsman_tiering::sim::MemoryBucket;
 use raftsman_types::{BrokerEpoch, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
 use super::coordinators::groups::{GroupTruth, OFFSETS_TOPIC};

@@ -3,7 +3,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use prost::Message as _;
-use raftsman_log::fs::{File, FileSystem, MemoryFs, OpenMode};
+use raftsman_log::fs::{File, FileSystem, OpenMode};
+use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord};
 use raftsman_records::crc32c;
 use raftsman_rpc::metadata as pb;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_controller::actor::{ProposalId, ProposalOutcome};
-use raftsman_log::fs::MemoryFs;
+use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage};
 use raftsman_types::MonotonicTime;
 use rand::rngs::StdRng;

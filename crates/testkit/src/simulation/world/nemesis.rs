@@ -1,7 +1,7 @@
 use std::io::ErrorKind;
 use std::time::Duration;
 
-use raftsman_log::fs::{FaultPlan, FaultTarget};
+use raftsman_log::sim::{FaultPlan, FaultTarget};
 
 use super::World;
 use crate::simulation::environment::event::{Event, NemesisEvent};
@@ -158,7 +158,7 @@ impl World {
     fn fail_disk(&mut self, node: i32, life: u64) {
         let target = if self.env.one_in(3) { FaultTarget::Write } else { FaultTarget::Sync };
         let skip = self.env.between(0, 40);
-        let fault = raftsman_log::fs::Fault::Error(ErrorKind::Other);
+        let fault = raftsman_log::sim::Fault::Error(ErrorKind::Other);
         self.inject(node, FaultPlan { target, skip, fault });
         let wait = self.env.millis(500, 4000);
         self.later(wait, NemesisEvent::Replace { node, life });
@@ -167,7 +167,7 @@ impl World {
     fn tear_write(&mut self, node: i32, life: u64) {
         let kept = self.env.between(0, 300) as usize;
         let skip = self.env.between(0, 30);
-        let fault = raftsman_log::fs::Fault::TornWrite(kept);
+        let fault = raftsman_log::sim::Fault::TornWrite(kept);
         self.inject(node, FaultPlan { target: FaultTarget::Write, skip, fault });
         let wait = self.env.millis(50, 1000);
         self.later(wait, NemesisEvent::KillNow { node, life });

@@ -2,7 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_controller::decide::ClusterSettings;
-use raftsman_log::fs::{FaultPlan, MemoryFs, Survival};
+use raftsman_log::sim::{FaultPlan, MemoryFs, Survival};
 use raftsman_metadata::Durability;
 use raftsman_replica::Clock;
 use raftsman_types::{DirectoryId, IncarnationId, Uuid};

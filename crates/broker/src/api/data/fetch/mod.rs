@@ -18,10 +18,14 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::data::down_conversion;
 use crate::api::fetch_sessions::{Fetch, Partitions};
 use crate::api::metadata_lag::await_metadata;
-use crate::api::{Answered, Close, Context};
+use crate::api::{Answered, CloseReason, Context};
 
 /// Answers a consumer's fetch.
-pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> Result<Answered<FetchResponse>, Close> {
+pub async fn handle(
+    ctx: &Context,
+    mut request: FetchRequest,
+    version: i16,
+) -> Result<Answered<FetchResponse>, CloseReason> {
     if request.replica_id >= 0 || request.replica_state.replica_id >= 0 {
         // Followers replicate over gRPC. Nobody may read past the high watermark here.
         return Ok(Answered::from(match ctx.is_authorized(Operation::ClusterAction, Resource::Cluster) {

@@ -7,7 +7,7 @@ use raftsman_types::{Caller, Principal};
 
 use super::*;
 use crate::api::tests::sole::batch;
-use crate::api::{Close, console_client_id};
+use crate::api::{CloseReason, console_client_id};
 
 fn user(name: &str) -> Caller {
     Caller { listener: Some("PLAINTEXT".into()), ..Caller::of(Principal::User(name.into())) }
@@ -19,7 +19,7 @@ async fn ask_as<R: Request>(
     caller: &Caller,
     request: &R,
     version: i16,
-) -> Result<R::Response, Close> {
+) -> Result<R::Response, CloseReason> {
     let client_id = caller.client_id.as_deref().map(Str::copy_from);
     let header = RequestHeader { api_key: R::KEY.code(), api_version: version, correlation_id: 1, client_id };
     let frame = encode_request(&header, request).unwrap().into_contiguous().slice(4..);

@@ -2,8 +2,12 @@
 
 use bytes::Bytes;
 use raftsman_metadata::{Authorizer, AuthorizerSettings, DelegationToken, MetadataRecord};
+<<<<<<< crates/broker/src/api/tests/refusals/tokens.rs
+use raftsman_net::{CloseReason, ConnectionDispatcher, Dispatched, ListenerSecurity};
+=======
 use raftsman_net::SecurityProtocol;
 use raftsman_net::{Close, ConnectionDispatcher, Dispatched, ListenerSecurity};
+>>>>>>> /tmp/w/l/build-time
 use raftsman_protocol::messages::describe_delegation_token::DescribeDelegationTokenRequest;
 use raftsman_sasl::{Credentials, TokenKey, token_digest, token_password};
 use raftsman_types::{Caller, DirectoryId, Principal, Uuid};
@@ -16,7 +20,7 @@ use crate::config::{BrokerConfig, ListenerConfig};
 struct LoggedIn(Box<dyn ConnectionDispatcher>, Caller);
 
 impl ConnectionDispatcher for LoggedIn {
-    fn dispatch(&mut self, frame: Bytes, _: &Caller) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, _: &Caller) -> Result<Dispatched, CloseReason> {
         self.0.dispatch(frame, &self.1)
     }
 }

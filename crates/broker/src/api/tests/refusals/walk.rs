@@ -12,7 +12,7 @@ use tonic::{Code, Status};
 use super::*;
 use crate::api::controllers::{ControllerApis, ControllerNode};
 use crate::api::tests::sole::batch;
-use crate::coordinator::Asker;
+use crate::coordinator::RequestContext;
 
 /// Each name that exists, and one of the same length that does not.
 const NAMES: [(&str, &str); 3] = [(TOPIC, "ordeal"), (GROUP, "leaders"), (TRANSACTION, "pavement")];
@@ -137,6 +137,6 @@ async fn state_of(broker: &TestBroker) -> String {
         log.map_or((0, 0), |log| (log.log_start_offset, log.log_end_offset))
     };
     let logs: Vec<_> = state.metadata.load().topics.keys().copied().map(log).collect();
-    let groups = state.coordinator.list_groups(&Asker::this_broker()).await;
+    let groups = state.coordinator.list_groups(&RequestContext::this_broker()).await;
     format!("{logs:?} {groups:?} {:?} {:?}", state.config.loggers.levels(), state.fetch_sessions.size())
 }

@@ -1,5 +1,4 @@
-use raftsman_broker::coordinator::stepped::is_temporary;
-use raftsman_broker::share::stepped::{batches, found, with_any};
+use raftsman_broker::sim::{batches, found, is_temporary, with_any};
 use raftsman_coordinator::share_partition::{AcknowledgedBatch, AcquireRequest, BatchRange, KeptPartition, Limits};
 use raftsman_coordinator::share_state::{Action, Key, Reply, Request, Stored};
 use raftsman_protocol::Str;

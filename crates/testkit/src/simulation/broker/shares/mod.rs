@@ -5,7 +5,7 @@ mod leading;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_broker::share::stepped::{FINAL, FIRST, Member, Sessions};
+use raftsman_broker::sim::{FINAL, FIRST, Member, Sessions};
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, Principal, TopicIdPartition};
 

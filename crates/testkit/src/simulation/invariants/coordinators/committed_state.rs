@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use raftsman_broker::coordinator::stepped::SteppedCoordinator;
+use raftsman_broker::sim::SteppedCoordinator;
 use raftsman_coordinator::runtime::{Machine, Record as _};
 use raftsman_metadata::MetadataImage;
 use raftsman_records::split_batches;

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use raftsman_broker::coordinator::stepped::SteppedGroups;
+use raftsman_broker::sim::SteppedGroups;
 use raftsman_coordinator::groups::{Groups, Record, State};
 use raftsman_coordinator::runtime::{Record as _, Stored, partition_for};
 use raftsman_metadata::MetadataImage;

@@ -1,5 +1,5 @@
 use bytes::Bytes;
-use raftsman_broker::coordinator::stepped::SteppedShareStates;
+use raftsman_broker::sim::SteppedShareStates;
 use raftsman_coordinator::runtime::{Machine, partition_for};
 use raftsman_coordinator::share_state::{Key, ShareState};
 use raftsman_metadata::MetadataImage;

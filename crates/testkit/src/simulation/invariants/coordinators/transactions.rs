@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use raftsman_broker::coordinator::stepped::SteppedTransactions;
+use raftsman_broker::sim::SteppedTransactions;
 use raftsman_coordinator::runtime::{Machine, TransactionEnd};
 use raftsman_coordinator::transactions::{Record, Status, Transactions};
 use raftsman_metadata::MetadataImage;

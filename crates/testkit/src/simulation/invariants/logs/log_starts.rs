@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use raftsman_replica::stepped::ReplicaInspection;
+use raftsman_replica::sim::ReplicaInspection;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use crate::simulation::invariants::violation::{Checked, Violation};

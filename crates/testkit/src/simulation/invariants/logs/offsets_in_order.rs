@@ -1,4 +1,4 @@
-use raftsman_replica::stepped::ReplicaInspection;
+use raftsman_replica::sim::ReplicaInspection;
 use raftsman_types::TopicIdPartition;
 
 use crate::simulation::invariants::violation::{Checked, Violation};

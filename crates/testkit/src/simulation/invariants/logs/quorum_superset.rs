@@ -1,5 +1,5 @@
 use raftsman_metadata::PartitionImage;
-use raftsman_replica::stepped::LeaderInspection;
+use raftsman_replica::sim::LeaderInspection;
 use raftsman_types::TopicIdPartition;
 
 use crate::simulation::invariants::violation::{Checked, Violation};

@@ -7,7 +7,8 @@ use std::time::Duration;
 use raftsman_coordinator::runtime::TransactionEnd;
 use raftsman_metadata::{MetadataImage, RemoteLog, RemoteLogUse};
 use raftsman_records::split_batches;
-use raftsman_tiering::{Aborted, Bucket, BucketError, Folder, MemoryBucket, Piece, PieceContent, StoredLog};
+use raftsman_tiering::sim::MemoryBucket;
+use raftsman_tiering::{Aborted, Bucket, BucketError, Folder, Piece, PieceContent, StoredLog};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
 use super::compaction::{self, records_of};

@@ -29,7 +29,7 @@ const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 
 /// What a consumer has not read yet in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Unread {
+pub struct ConsumerLag {
     /// The number of committed offsets from the consumer's position on.
     pub records: i64,
     /// The age of the first record among them, or zero if there is none. `None` if the record has
@@ -41,7 +41,7 @@ impl ReplicaManager {
     /// What consumers at these positions have not read yet, in the same order. `None` for a
     /// partition without a leader, or whose leader does not answer. Asks a leader only if this
     /// broker has no in-sync replica. Never waits for a disk.
-    pub async fn unread(&self, positions: Vec<Position>) -> Vec<Option<Unread>> {
+    pub async fn consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
         let (image, me) = (self.inner.core.image(), self.inner.core.me());
         let mut answers = vec![None; positions.len()];
         let (mut here, mut replicas) = (Vec::new(), Vec::new());
@@ -58,28 +58,28 @@ impl ReplicaManager {
                 None => elsewhere.entry(leader).or_default().push(index),
             }
         }
-        let own = self.unread_of(replicas);
+        let own = self.consumer_lag_of(replicas);
         let others = elsewhere.iter().filter_map(|(leader, indexes)| {
             let asked: Vec<Position> = indexes.iter().map(|index| positions[*index]).collect();
             let address = address_of(&image, *leader)?;
             Some(async move { (indexes, remote::ask(&self.inner.core, *leader, &address, &asked).await) })
         });
         let (own, others) = tokio::join!(own, join_all(others));
-        for (indexes, unread) in others.into_iter().chain([(&here, own)]) {
-            for (index, unread) in indexes.iter().zip(unread) {
-                answers[*index] = unread;
+        for (indexes, lag) in others.into_iter().chain([(&here, own)]) {
+            for (index, lag) in indexes.iter().zip(lag) {
+                answers[*index] = lag;
             }
         }
         answers
     }
 
-    /// Like [`unread`](Self::unread), from this broker's replicas only.
-    pub(crate) async fn unread_here(&self, positions: Vec<Position>) -> Vec<Option<Unread>> {
+    /// Like [`consumer_lag`](Self::lag), from this broker's replicas only.
+    pub(crate) async fn local_consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
         let replicas = positions.into_iter().map(|(at, offset)| Some((self.partition(at)?, offset)));
-        self.unread_of(replicas.collect()).await
+        self.consumer_lag_of(replicas.collect()).await
     }
 
-    async fn unread_of(&self, positions: Vec<Option<(Arc<Partition>, Offset)>>) -> Vec<Option<Unread>> {
+    async fn consumer_lag_of(&self, positions: Vec<Option<(Arc<Partition>, Offset)>>) -> Vec<Option<ConsumerLag>> {
         let nothing = vec![None; positions.len()];
         if positions.is_empty() {
             return nothing;
@@ -88,10 +88,10 @@ impl ReplicaManager {
         let inner = Arc::downgrade(&self.inner);
         let manager = self.clone();
         let measure = move || {
-            let (unread, missing) = manager.look_at(&positions);
+            let (lag, missing) = manager.look_at(&positions);
             drop((manager, positions));
             // The caller may have stopped waiting.
-            let _ = sender.send(unread);
+            let _ = sender.send(lag);
             let deadline = Instant::now() + LATE_LOOKUPS;
             for position in missing {
                 match inner.upgrade() {
@@ -106,7 +106,7 @@ impl ReplicaManager {
     }
 
     /// Measures the positions. Also returns the first unread records whose times are not in memory.
-    fn look_at(&self, positions: &[Option<(Arc<Partition>, Offset)>]) -> (Vec<Option<Unread>>, Vec<Position>) {
+    fn look_at(&self, positions: &[Option<(Arc<Partition>, Offset)>]) -> (Vec<Option<ConsumerLag>>, Vec<Position>) {
         let core = &self.inner.core;
         let (now, wall) = (core.now(), core.wall_time());
         let times = &self.inner.record_times;
@@ -116,7 +116,7 @@ impl ReplicaManager {
         let mut look = |partition: &Partition, offset: Offset| {
             let ahead = partition.ahead_of(offset)?;
             if ahead.records == 0 {
-                return Some(Unread { records: 0, age: Some(Duration::ZERO) });
+                return Some(ConsumerLag { records: 0, age: Some(Duration::ZERO) });
             }
             let first = (partition.at, ahead.first);
             let known = ahead.time_ms.or_else(|| times.get(first, now));
@@ -129,10 +129,10 @@ impl ReplicaManager {
                 found.flatten()
             });
             let age = time_ms.filter(|time_ms| *time_ms >= 0).map(|time_ms| wall.0.saturating_sub(time_ms).max(0));
-            Some(Unread { records: ahead.records, age: age.map(|ms| Duration::from_millis(ms.unsigned_abs())) })
+            Some(ConsumerLag { records: ahead.records, age: age.map(|ms| Duration::from_millis(ms.unsigned_abs())) })
         };
-        let unread = positions.iter().map(|position| position.as_ref().and_then(|(at, offset)| look(at, *offset)));
-        (unread.collect(), missing)
+        let lag = positions.iter().map(|position| position.as_ref().and_then(|(at, offset)| look(at, *offset)));
+        (lag.collect(), missing)
     }
 
     /// Reads the time of a record from the disk and stores it for the next request.

@@ -1,10 +1,10 @@
-use super::parking::{Outgoing, Parking};
+use super::deferred_responses::{DeferredResponses, Outgoing};
 use super::{Deadlines, Machine, Now, Record, RequestId, Stored, TransactionalProducer, WriteId};
 use crate::Incident;
 
 /// The decisions of a machine about one event, while it makes them.
 #[derive(Debug)]
-pub struct Turn<'a, M: Machine> {
+pub struct EventContext<'a, M: Machine> {
     /// The time of the event.
     pub now: Now,
     /// The operator's settings.
@@ -17,7 +17,7 @@ pub struct Turn<'a, M: Machine> {
     pub deadlines: &'a mut Deadlines<M::Timer>,
     /// The largest record that the topic accepts, in bytes.
     pub max_record_bytes: usize,
-    parking: &'a Parking<M>,
+    deferred: &'a DeferredResponses<M>,
     /// The write that outgoing messages wait for, even if this turn writes nothing.
     judged_by: WriteId,
     pub(super) transaction: Option<TransactionalProducer>,
@@ -27,23 +27,23 @@ pub struct Turn<'a, M: Machine> {
     pub(super) is_ahead: bool,
 }
 
-impl<'a, M: Machine> Turn<'a, M> {
+impl<'a, M: Machine> EventContext<'a, M> {
     pub(super) fn new(
         now: Now,
         config: &'a M::Config,
         stored: &'a Stored<M>,
-        parking: &'a Parking<M>,
+        deferred: &'a DeferredResponses<M>,
         deadlines: &'a mut Deadlines<M::Timer>,
         max_record_bytes: usize,
-    ) -> Turn<'a, M> {
-        Turn {
+    ) -> EventContext<'a, M> {
+        EventContext {
             now,
             config,
             state: stored.state(),
             stored,
             deadlines,
             max_record_bytes,
-            parking,
+            deferred,
             judged_by: WriteId::default(),
             transaction: None,
             records: Vec::new(),
@@ -56,12 +56,12 @@ impl<'a, M: Machine> Turn<'a, M> {
     /// Names the subjects that the following answers and calls depend on. They wait until the last
     /// write to any of these is committed.
     pub fn judge_by<const N: usize>(&mut self, subjects: [<M::Record as Record>::Subject; N]) {
-        self.judged_by = subjects.iter().map(|subject| self.parking.last_write_to(subject)).max().unwrap_or_default();
+        self.judged_by = subjects.iter().map(|subject| self.deferred.last_write_to(subject)).max().unwrap_or_default();
     }
 
     /// The following answers and calls depend on everything in the partition.
     pub fn judge_by_all(&mut self) {
-        self.judged_by = self.parking.last_write();
+        self.judged_by = self.deferred.last_write();
     }
 
     /// Answers a request when the records of this turn, and all that the answer depends on, are

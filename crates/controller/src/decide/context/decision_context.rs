@@ -7,7 +7,7 @@ use super::settings::ClusterSettings;
 
 /// Everything that a decision may depend on.
 #[derive(Clone, Copy)]
-pub struct Situation<'a> {
+pub struct DecisionContext<'a> {
     /// The cluster's settings in the controller's file.
     pub settings: &'a ClusterSettings,
     pub authorizer: &'a Authorizer,

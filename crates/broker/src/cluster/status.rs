@@ -7,19 +7,19 @@ use tokio::sync::watch;
 
 /// This broker's identity and status in the cluster. The session with the controller changes it;
 /// all other parts read it.
-pub struct Standing {
+pub struct BrokerStatus {
     /// Its `node.id`.
     pub node_id: BrokerId,
     /// Identifies this start of the process.
     pub incarnation: IncarnationId,
     cluster_id: OnceLock<Arc<str>>,
-    status: watch::Sender<Status>,
+    status: watch::Sender<StatusSnapshot>,
     offline_directories: watch::Sender<BTreeSet<DirectoryId>>,
 }
 
-/// The part of a broker's standing that changes.
+/// The part of [`BrokerStatus`] that changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Status {
+pub struct StatusSnapshot {
     /// The epoch of its registration; `BrokerEpoch::NONE` before the first.
     pub epoch: BrokerEpoch,
     /// Whether it may lead and follow.
@@ -34,11 +34,11 @@ pub struct Status {
     pub failure: Option<String>,
 }
 
-impl Standing {
+impl BrokerStatus {
     /// A broker that has not registered yet. `cluster_id` comes from its `meta.properties`, if it
     /// is there.
-    pub fn new(node_id: BrokerId, incarnation: IncarnationId, cluster_id: Option<Arc<str>>) -> Standing {
-        let status = Status {
+    pub fn new(node_id: BrokerId, incarnation: IncarnationId, cluster_id: Option<Arc<str>>) -> BrokerStatus {
+        let status = StatusSnapshot {
             epoch: BrokerEpoch::NONE,
             unfenced: false,
             admitted: false,
@@ -46,7 +46,7 @@ impl Standing {
             may_shut_down: false,
             failure: None,
         };
-        Standing {
+        BrokerStatus {
             node_id,
             incarnation,
             cluster_id: cluster_id.map(OnceLock::from).unwrap_or_default(),
@@ -75,12 +75,12 @@ impl Standing {
         image.broker(self.node_id).is_some_and(|broker| broker.incarnation == self.incarnation)
     }
 
-    pub fn status(&self) -> Status {
+    pub fn snapshot(&self) -> StatusSnapshot {
         self.status.borrow().clone()
     }
 
     /// Sees every change of the status; may skip some.
-    pub fn status_changes(&self) -> watch::Receiver<Status> {
+    pub fn status_changes(&self) -> watch::Receiver<StatusSnapshot> {
         self.status.subscribe()
     }
 
@@ -116,7 +116,7 @@ impl Standing {
     }
 
     /// Changes the status, and wakes watchers only if it differs.
-    fn change(&self, change: impl FnOnce(&mut Status)) {
+    fn change(&self, change: impl FnOnce(&mut StatusSnapshot)) {
         self.status.send_if_modified(|status| {
             let before = status.clone();
             change(status);

@@ -6,7 +6,7 @@ use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{DirectoryId, LeaderEpoch, TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::{AT, Cluster, await_condition, ids};
-use crate::{Acks, AppendOrigin, Unread};
+use crate::{Acks, AppendOrigin, ConsumerLag};
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -20,16 +20,16 @@ fn batch(age: Duration) -> Bytes {
     builder.build(0, LeaderEpoch::NONE)
 }
 
-fn unread(cluster: &Cluster, broker: i32, offset: i64) -> Option<Unread> {
-    cluster.block_on(broker, cluster.manager(broker).unread(vec![(AT, offset)]))[0]
+fn consumer_lag(cluster: &Cluster, broker: i32, offset: i64) -> Option<ConsumerLag> {
+    cluster.block_on(broker, cluster.manager(broker).consumer_lag(vec![(AT, offset)]))[0]
 }
 
 /// Waits until a broker knows how many records there are from an offset on, and their age in hours.
 fn await_unread(cluster: &Cluster, broker: i32, offset: i64, expected: (i64, u64)) {
     await_condition(&format!("broker {broker} knows what is behind offset {offset}"), || {
-        let unread = unread(cluster, broker, offset);
+        let lag = consumer_lag(cluster, broker, offset);
         let hours = |age: Duration| age.as_secs() / HOUR.as_secs();
-        unread.and_then(|unread| Some((unread.records, hours(unread.age?)))) == Some(expected)
+        lag.and_then(|lag| Some((lag.records, hours(lag.age?)))) == Some(expected)
     });
 }
 
@@ -54,7 +54,7 @@ fn every_broker_can_tell_what_a_consumer_has_not_read() {
         await_unread(&cluster, broker, i64::MIN, (i64::MAX, 3));
     }
     let unknown = TopicIdPartition { topic_id: TopicId(Uuid([9; 16])), partition: 0 };
-    assert_eq!(cluster.block_on(1, cluster.manager(1).unread(vec![(unknown, 0)])), [None]);
+    assert_eq!(cluster.block_on(1, cluster.manager(1).consumer_lag(vec![(unknown, 0)])), [None]);
 
     // After a restart no record is in memory: its time comes from the log's file.
     cluster.stop(1);

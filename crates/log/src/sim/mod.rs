@@ -12,7 +12,7 @@ use raftsman_types::WallTime;
 
 use self::state::{FileContent, FsState, Handle, Inode, ROOT, names};
 use self::write_back::{FailedWriteBacks, ReportedFailures};
-use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
+use crate::fs::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
 
 pub use self::fault::{Fault, FaultPlan, FaultTarget, Survival};
 

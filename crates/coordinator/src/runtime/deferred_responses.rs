@@ -33,7 +33,7 @@ impl<M: Machine> From<Outgoing<M>> for Effect<M> {
 
 /// Answers and calls that wait until the records they depend on are committed.
 #[derive(Debug)]
-pub(super) struct Parking<M: Machine> {
+pub(super) struct DeferredResponses<M: Machine> {
     last: WriteId,
     committed: WriteId,
     /// The last write to each subject that has uncommitted writes.
@@ -41,9 +41,9 @@ pub(super) struct Parking<M: Machine> {
     parked: BTreeMap<WriteId, Vec<Outgoing<M>>>,
 }
 
-impl<M: Machine> Default for Parking<M> {
-    fn default() -> Parking<M> {
-        Parking {
+impl<M: Machine> Default for DeferredResponses<M> {
+    fn default() -> DeferredResponses<M> {
+        DeferredResponses {
             last: WriteId::default(),
             committed: WriteId::default(),
             uncommitted: HashMap::new(),
@@ -52,7 +52,7 @@ impl<M: Machine> Default for Parking<M> {
     }
 }
 
-impl<M: Machine> Parking<M> {
+impl<M: Machine> DeferredResponses<M> {
     /// The id that the next write will have.
     pub fn next_write(&self) -> WriteId {
         WriteId(self.last.0 + 1)

@@ -6,7 +6,7 @@ use raftsman_rpc::{id_bytes, id_from_bytes};
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition};
 use tonic::Status;
 
-use super::{Position, Unread};
+use super::{ConsumerLag, Position};
 use crate::partition::core::Core;
 use crate::partition::fetch_stream::LeaderAddress;
 
@@ -20,7 +20,7 @@ pub(super) async fn ask(
     leader: BrokerId,
     address: &LeaderAddress,
     positions: &[Position],
-) -> Vec<Option<Unread>> {
+) -> Vec<Option<ConsumerLag>> {
     let nothing = vec![None; positions.len()];
     match tokio::time::timeout(TIMEOUT, request(core, address, positions)).await {
         Ok(Ok(unread)) if unread.len() == positions.len() => unread,
@@ -36,7 +36,11 @@ pub(super) async fn ask(
     }
 }
 
-async fn request(core: &Core, address: &LeaderAddress, positions: &[Position]) -> Result<Vec<Option<Unread>>, Status> {
+async fn request(
+    core: &Core,
+    address: &LeaderAddress,
+    positions: &[Position],
+) -> Result<Vec<Option<ConsumerLag>>, Status> {
     let host_port = raftsman_net::join_host_port(&address.host, address.port);
     let failed = |error: tonic::transport::Error| Status::unavailable(raftsman_net::root_cause(&error));
     let channel = raftsman_net::endpoint(&host_port)
@@ -45,7 +49,7 @@ async fn request(core: &Core, address: &LeaderAddress, positions: &[Position]) -
         .await
         .map_err(failed)?;
     let reply = ReplicationClient::new(channel).unread(request_to_pb(positions)).await?;
-    Ok(reply.into_inner().unread.iter().map(unread_from_pb).collect())
+    Ok(reply.into_inner().unread.iter().map(lag_from_pb).collect())
 }
 
 fn request_to_pb(positions: &[Position]) -> pb::UnreadRequest {
@@ -67,7 +71,7 @@ pub(crate) fn positions_from_pb(request: &pb::UnreadRequest) -> Result<Vec<Posit
     request.positions.iter().map(position).collect()
 }
 
-pub(crate) fn reply_to_pb(unread: &[Option<Unread>]) -> pb::UnreadReply {
+pub(crate) fn reply_to_pb(unread: &[Option<ConsumerLag>]) -> pb::UnreadReply {
     let millis = |age: Duration| u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
     let unread = unread.iter().map(|unread| pb::Unread {
         records: unread.map(|unread| unread.records),
@@ -76,6 +80,6 @@ pub(crate) fn reply_to_pb(unread: &[Option<Unread>]) -> pb::UnreadReply {
     pb::UnreadReply { unread: unread.collect() }
 }
 
-fn unread_from_pb(unread: &pb::Unread) -> Option<Unread> {
-    Some(Unread { records: unread.records?, age: unread.age_ms.map(Duration::from_millis) })
+fn lag_from_pb(unread: &pb::Unread) -> Option<ConsumerLag> {
+    Some(ConsumerLag { records: unread.records?, age: unread.age_ms.map(Duration::from_millis) })
 }

@@ -2,7 +2,7 @@ use raftsman_protocol::Str;
 
 /// The sender of a request to a coordinator.
 #[derive(Debug, Clone)]
-pub struct Asker {
+pub struct RequestContext {
     pub version: i16,
     /// The client id of its header, empty if there was none.
     pub client_id: Str,
@@ -10,9 +10,9 @@ pub struct Asker {
     pub client_host: Str,
 }
 
-impl Asker {
+impl RequestContext {
     /// This broker as the sender, with the newest version of each request.
-    pub(crate) fn this_broker() -> Asker {
-        Asker { version: i16::MAX, client_id: Str::default(), client_host: Str::default() }
+    pub(crate) fn this_broker() -> RequestContext {
+        RequestContext { version: i16::MAX, client_id: Str::default(), client_host: Str::default() }
     }
 }
