@@ -2,7 +2,7 @@
 //! `net` has sockets, the sizes of files and functions, that shipped code has no stubs, that every
 //! test is run, and that the patches in `tests/bugs` still apply.
 
-mod arrows;
+mod dependencies;
 mod purity;
 mod shipped;
 mod sizes;
@@ -24,7 +24,8 @@ pub fn run(root: &Path) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let mut findings = arrows::check(root);
+    let mut findings =
+        dependencies::check(root).unwrap_or_else(|error| vec![format!("cannot check the crate table: {error}")]);
     findings.extend(purity::check(&files));
     findings.extend(sockets::check(&files));
     findings.extend(sizes::check(&files));

@@ -1,7 +1,7 @@
 use super::source::SourceFile;
 
 /// Generated files may be longer.
-const FILE_LINES_MAX: usize = 800;
+const FILE_LINES_MAX: usize = 500;
 const FUNCTION_LINES_MAX: usize = 70;
 
 /// Finds files and functions that are too long.
