@@ -23,12 +23,16 @@ RUN cargo build --release --locked --target host-tuple
 
 FROM dependencies AS build
 COPY . .
+# Optional, shown beside the version: --build-arg RAFTSMAN_COMMIT=$(git rev-parse --short HEAD)
+ARG RAFTSMAN_COMMIT
 # The sources are older than what was built from the skeleton, so cargo would take them for unchanged. A checkout on Windows may
 # have CRLF line ends, which no shell takes.
 RUN touch crates/*/src/*.rs \
  && cargo build --release --locked --target host-tuple \
  && sed -i 's/\r$//' deploy/image/* \
- && sh deploy/image/assemble.sh target/*/release/raftsman /bin/busybox /image
+ && sh deploy/image/assemble.sh target/*/release/raftsman /bin/busybox /image \
+ && install -D -m 644 LICENSE /image/usr/share/doc/raftsman/LICENSE \
+ && sh deploy/image/notices.sh >/image/usr/share/doc/raftsman/THIRD-PARTY-NOTICES
 
 FROM scratch
 COPY --from=build /image /

@@ -34,6 +34,7 @@ type Series = BTreeMap<String, BTreeSet<String>>;
 fn metrics_show_the_backlog_and_answer_the_dashboard_and_the_alerts() {
     let pages = pages_of_a_used_cluster();
     check_backlog(&pages);
+    check_build_info(&pages[0]);
     let series = series_of(&pages);
     for expression in expressions() {
         check_expression(&expression, &series);
@@ -148,6 +149,16 @@ fn check_backlog(pages: &[String]) {
 fn sum(pages: &[String], name: &str) -> f64 {
     let lines = pages.iter().flat_map(|page| page.lines()).filter_map(|line| line.strip_prefix(name));
     lines.filter_map(|rest| rest.rsplit(' ').next()?.parse::<f64>().ok()).sum::<f64>()
+}
+
+/// The metric has the version and commit that `--version` prints.
+fn check_build_info(page: &str) {
+    let printed = Command::new(raftsman_testkit::raftsman_binary()).arg("--version").output().expect("it runs").stdout;
+    let printed = String::from_utf8_lossy(&printed).replace(['(', ')'], "");
+    let mut words = printed.split_whitespace().skip(1);
+    let (version, commit) = (words.next().expect("a version"), words.next().unwrap_or_default());
+    let sample = format!("\nraftsman_build_info{{version=\"{version}\",commit=\"{commit}\"}} 1\n");
+    assert!(page.contains(&sample), "{sample} is not in {page}");
 }
 
 fn file(name: &str) -> PathBuf {

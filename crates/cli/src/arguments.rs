@@ -4,10 +4,9 @@ use clap::{Args, Parser, Subcommand};
 
 /// A Kafka cluster and its tools in one program.
 #[derive(Debug, Parser)]
-#[command(name = "raftsman", version, about, propagate_version = true)]
+#[command(name = "raftsman", version = raftsman_types::version::with_commit(), propagate_version = true)]
 pub struct Arguments {
-    /// What goes to stderr: error, warn, info, debug, or a filter as in RUST_LOG, which this
-    /// overrides.
+    /// Log level: error, warn, info, debug, or a filter in RUST_LOG syntax. Overrides RUST_LOG.
     #[arg(long, global = true, value_name = "LEVEL")]
     pub log_level: Option<String>,
     /// What to do.
@@ -20,41 +19,41 @@ pub struct Arguments {
 pub enum Command {
     /// Start one node.
     Server(crate::server::ServerArguments),
-    /// Check a node of Apache Kafka before Raftsman takes it over, or give a cluster back to Kafka.
+    /// Check an Apache Kafka node before migrating it to Raftsman, or roll a cluster back to Kafka.
     Takeover(crate::takeover::TakeoverArguments),
     /// Start a cluster of several nodes on this machine.
     Cluster(crate::cluster::Arguments),
     /// Kill nodes of a cluster under load and show that nothing is lost.
     Demo(crate::demo::Arguments),
-    /// Make the certificates, an administrator and the settings for a closed cluster.
+    /// Generate TLS certificates, admin credentials and configuration for a secured cluster.
     Secure(crate::secure::SecureArguments),
-    /// Say whether a cluster is well: exit code 0 if it is.
+    /// Check cluster health; exits with 0 if the cluster is healthy.
     Health(crate::health::HealthArguments),
-    /// Spread replicas evenly over the brokers, or empty a broker that is to leave.
+    /// Rebalance replicas across brokers, or drain a broker to decommission it.
     Balance(crate::balance::BalanceArguments),
-    /// List deleted topics, and bring one back.
+    /// List deleted topics, or undelete one.
     Topics(crate::deleted_topics::Arguments),
-    /// Bring a cluster or a topic back from the backups in a bucket.
+    /// Restore a cluster or topic from backups in object storage.
     Restore(crate::restore::RestoreArguments),
     /// Check, compare, register, list and show schemas in Avro, Protobuf or JSON Schema.
     Schemas(crate::schemas::SchemasArguments),
-    /// What the pods of the Helm chart run.
+    /// Entry points for the Helm chart's pods.
     #[command(subcommand, hide = true)]
     Kubernetes(crate::kubernetes::KubernetesCommand),
     #[command(flatten)]
     Tool(Box<raftsman_tools::Tool>),
-    /// Show a node's directories and draw ids, as kafka-storage.sh does.
+    /// Show a node's log directories or generate a cluster ID, as kafka-storage.sh does.
     KafkaStorage(crate::storage::StorageArguments),
     /// Start a node, as kafka-server-start.sh does.
     KafkaServerStart(crate::server_process::ServerStartArguments),
     /// Stop the nodes on this machine, as kafka-server-stop.sh does.
     KafkaServerStop(crate::server_process::ServerStopArguments),
-    /// Print the completion of a shell.
+    /// Print a shell completion script.
     Completion(crate::manual::CompletionArguments),
-    /// Print this program's page for `man`.
+    /// Print the man page.
     #[command(hide = true)]
     Manual,
-    /// Run the tool that a class of Kafka belongs to, as kafka-run-class.sh does.
+    /// Run a tool by its Kafka class name, as kafka-run-class.sh does.
     KafkaRunClass(RunClassArguments),
 }
 
@@ -77,7 +76,7 @@ impl Command {
 /// `raftsman kafka-run-class`.
 #[derive(Debug, Args)]
 pub struct RunClassArguments {
-    /// The class, kafka.tools.GetOffsetShell for one, and its arguments.
+    /// The class, such as kafka.tools.GetOffsetShell, and its arguments.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "CLASS")]
     pub words: Vec<OsString>,
 }

@@ -208,7 +208,7 @@ fn start_line(
         (None, None) => None,
     };
     let parts: Vec<String> = listeners.chain(data).chain(registry).chain(proxy).chain(console).collect();
-    format!("node {} starts, version {}: {}", config.node_id, env!("CARGO_PKG_VERSION"), parts.join("; "))
+    format!("node {} starts, version {}: {}", config.node_id, raftsman_types::version::with_commit(), parts.join("; "))
 }
 
 impl ServerHandle {

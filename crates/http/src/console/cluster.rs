@@ -15,7 +15,7 @@ use super::Shared;
 use super::answer::{Answer, Json};
 use super::feed::now_ms;
 use super::query::Query;
-use super::visitor::Visitor;
+use super::user::ConsoleUser;
 
 /// How long the page waits for a change before it asks again. Proxies give up after a minute.
 const PATIENCE: Duration = Duration::from_secs(25);
@@ -27,28 +27,29 @@ const NAMED: usize = 20;
 const DRAWN: usize = 240;
 
 /// Answers at once without the parameter `seen`, else when something has changed since.
-pub(crate) async fn cluster(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
     if let Some(seen) = query.number("seen")? {
         console.feed.wait_for_news(seen, PATIENCE).await;
         tokio::time::sleep(GATHERING).await;
     }
     // Read before the image, so that a change in between is only sent twice.
     let seen = console.feed.changes();
-    let mut view = describe(&visitor.image());
+    let mut view = describe(&user.image());
     view["seen"] = seen.into();
     view["now"] = now_ms().into();
     view["node"] = console.node_id.0.into();
-    view["release"] = env!("CARGO_PKG_VERSION").into();
+    view["release"] = raftsman_types::version::NUMBER.into();
+    view["commit"] = raftsman_types::version::commit().into();
     view["inContact"] = console.replicas.is_in_contact().into();
     view["mayWrite"] = console.may_write.into();
-    if let Principal::User(name) = &visitor.caller.principal
-        && visitor.caller.principal != Principal::anonymous()
+    if let Principal::User(name) = &user.caller.principal
+        && user.caller.principal != Principal::anonymous()
     {
         view["user"] = (**name).into();
     }
-    view["hasSession"] = visitor.has_session.into();
+    view["hasSession"] = user.has_session.into();
     let mut events = console.feed.latest();
-    events.retain_mut(|timed| timed.event.restrict(|resource| visitor.may_describe(resource)));
+    events.retain_mut(|timed| timed.event.restrict(|resource| user.may_describe(resource)));
     view["events"] = json!(events);
     Ok(Json(view))
 }

@@ -72,7 +72,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
     let write = move || {
         let mut page = Page::default();
         page.value(&NODE_READY, u8::from(is_ready));
-        page.sample(&BUILD_INFO, [env!("CARGO_PKG_VERSION").into()], 1);
+        page.sample(&BUILD_INFO, [raftsman_types::version::NUMBER.into(), raftsman_types::version::commit().into()], 1);
         page.value(&PANICS, contained());
         page.value(&REFUSALS, refusals);
         process::write(&mut page, started);

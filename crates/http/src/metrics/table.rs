@@ -53,8 +53,8 @@ metrics! {
     "Node" {
         NODE_READY = Gauge "raftsman_node_ready" []
             "1 once the node is serving requests, otherwise 0.";
-        BUILD_INFO = Gauge "raftsman_build_info" ["version"]
-            "Always 1. The label is the version of Raftsman.";
+        BUILD_INFO = Gauge "raftsman_build_info" ["version", "commit"]
+            "Always 1. The labels are the version of Raftsman and the git commit of the build, if known.";
         PANICS = Counter "raftsman_contained_panics_total" []
             "Panics that failed a request or connection without stopping the node. Should be 0; search the log for \
              `panicked at`.";

@@ -174,7 +174,7 @@ function connect(state) {
     h('p.copy', {}, h('code', {}, h('span.soft', {}, 'bootstrap.servers='), addresses),
       h('button.quiet', { type: 'button', onclick: () => copy(addresses, 'Addresses copied') }, 'Copy')),
     h('dl.small', {}, h('dt', {}, 'Cluster'), h('dd.mono', {}, state.clusterId ?? 'not formed yet'),
-      h('dt', {}, 'Raftsman'), h('dd', {}, `${state.release} on node ${state.node}`)),
+      h('dt', {}, 'Raftsman'), h('dd', {}, `${state.release}${state.commit ? ` (${state.commit})` : ''} on node ${state.node}`)),
   ];
 }
 
