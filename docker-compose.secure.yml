@@ -1,4 +1,4 @@
-# Three nodes of a closed cluster, with nothing to prepare:
+# Three nodes of a secured cluster, with nothing to prepare:
 #   docker compose --file docker-compose.secure.yml up
 # Clients need TLS, a login and ACLs. Those on this host use 127.0.0.1:9092, 9093 and 9094; containers in the same network use
 # node1:9092, node2:9092 and node3:9092. The administrator's files are in /secure on each node: see docs/security/tls.md.

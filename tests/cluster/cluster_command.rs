@@ -27,7 +27,7 @@ impl Ports {
         (20_000..21_000).step_by(4).find_map(Ports::at).expect("a few ports are free")
     }
 
-    /// The brokers of a closed cluster also have the ports that are higher by 1,020.
+    /// The brokers of a secured cluster also have the ports that are higher by 1,020.
     fn take_for_closed() -> (Ports, Ports) {
         let both = |base| Ports::at(base).zip(Ports::at(base + 20));
         (20_000..21_000).step_by(4).find_map(both).expect("a few ports are free")
@@ -126,8 +126,8 @@ fn a_secure_cluster_serves_its_administrator_only_and_stays_closed() {
     let created =
         run(&["kafka-topics", "--bootstrap-server", &server, "--command-config", &admin, "--create", "--topic", "a"]);
     assert!(created.status.success(), "{created:?}");
-    let stranger = run(&["health", "--bootstrap-server", &server, "--timeout-ms", "1000"]);
-    assert!(!stranger.status.success(), "{stranger:?}");
+    let anonymous = run(&["health", "--bootstrap-server", &server, "--timeout-ms", "1000"]);
+    assert!(!anonymous.status.success(), "{anonymous:?}");
 
     cluster.signal(Signal::INT);
     assert_eq!(cluster.wait(PATIENCE).code(), Some(0), "{}", cluster.output());

@@ -1,4 +1,4 @@
-//! The console's forms in a browser, on a closed cluster. A Kafka client checks each change.
+//! The console's forms in a browser, on a secured cluster. A Kafka client checks each change.
 
 use raftsman_client::{OffsetAt, Offsets, Producer, ProducerOptions, ProducerRecord};
 use raftsman_testkit::{ClusterOptions, Need, Password, ProcessCluster, Protection, Tools, require};

@@ -124,7 +124,7 @@ fn the_closed_cluster_serves_only_its_administrator(checkout: &Checkout) {
     let file = checkout.path().join("admin.properties").display().to_string();
     let create = ["--create", "--topic", "secrets", "--replication-factor", "3", "--command-config", &file];
     Tools::at(BOOTSTRAP).run("kafka-topics", &create).expect("the administrator may");
-    let refusal = Tools::at(BOOTSTRAP).ask(async |client| client.describe_cluster().await).expect_err("a stranger");
+    let refusal = Tools::at(BOOTSTRAP).ask(async |client| client.describe_cluster().await).expect_err("no TLS");
     assert!(refusal.to_string().contains("TLS"), "{refusal}");
     check_logs(checkout, compose);
 }

@@ -31,7 +31,7 @@ fn a_closed_cluster_follows_its_secrets() {
         let load = start_load(&admin);
         assert_eq!(sees_orders(&login("ann", ODD_PASSWORD)), Ok(false), "she has no ACL");
         assert_refused("admin", "wrong");
-        strangers_get_nothing(&certificates);
+        unauthorized_clients_get_nothing(&certificates);
         http_needs_logins();
 
         let (pods, outside) = (of_pods(".metadata.uid"), admin.at(format!("{MACHINE}:30092")));
@@ -105,14 +105,14 @@ fn assert_refused(user: &str, secret: &str) {
 }
 
 /// Another certificate of the same authority does not make a node.
-fn strangers_get_nothing(certificates: &Certificates) {
+fn unauthorized_clients_get_nothing(certificates: &Certificates) {
     assert_has(&sees_orders(&format!("{SERVICE}:9092").into()).expect_err("a refusal"), "TLS");
     let as_node = |certificate| Access {
         servers: "kafka-0.kafka-nodes.default.svc.cluster.local:9094".to_owned(),
         identity: Identity { trusted: Some(certificates.trusted()), certificate, password: None },
     };
     assert!(sees_orders(&as_node(None)).is_err());
-    assert_eq!(sees_orders(&as_node(Some(certificates.issue("stranger", &[])))), Ok(false));
+    assert_eq!(sees_orders(&as_node(Some(certificates.issue("unknown", &[])))), Ok(false));
 }
 
 fn http_needs_logins() {

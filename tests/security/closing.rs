@@ -1,4 +1,4 @@
-//! The way of `docs/security.md` from an open cluster to a closed one, under load.
+//! Secures a running cluster under load, as `docs/security.md` describes.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The console and the metrics of a closed cluster whose nodes are no super users.
+//! The console and the metrics of a secured cluster whose nodes are no super users.
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,4 @@
-//! Closed clusters of real processes: TLS, logins and ACLs, as clients and operators meet them.
+//! Secured clusters of real processes: TLS, authentication and ACLs.
 
 mod closing;
 mod console;

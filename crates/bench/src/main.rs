@@ -103,7 +103,7 @@ enum Alone {
         #[arg(value_parser = log::PARTS, default_values = log::PARTS)]
         parts: Vec<String>,
     },
-    /// Cost of TLS, ACLs and quotas, next to Apache Kafka, and of floods of strangers
+    /// Cost of TLS, ACLs and quotas, next to Apache Kafka, and of unauthenticated floods
     Security {
         #[arg(value_parser = security::PARTS, default_values = security::PARTS)]
         parts: Vec<String>,

@@ -8,7 +8,7 @@ use raftsman_client::{Client, ClientError, ClientOptions, Login, Security};
 use raftsman_tls::{ClientTls, TlsSettings};
 use raftsman_types::ScramMechanism;
 
-/// Servers and an identity. Addresses alone convert into the access to an open cluster.
+/// Servers and an identity. Addresses alone convert into access to an unsecured cluster.
 #[derive(Debug, Clone)]
 pub struct Access {
     /// The value of `bootstrap.servers`.

@@ -20,7 +20,7 @@ impl Tools {
     }
 
     /// Runs one of our command-line tools and returns its output. `--bootstrap-server` is added to
-    /// the arguments, and `--command-config` for a closed cluster.
+    /// the arguments, and `--command-config` for a secured cluster.
     ///
     /// # Errors
     /// The tool failed. The error is what it printed.

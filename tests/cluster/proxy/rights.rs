@@ -1,4 +1,4 @@
-//! The proxy of a closed cluster whose nodes are no super users.
+//! The proxy of a secured cluster whose nodes are no super users.
 
 use std::time::{Duration, Instant};
 
@@ -13,14 +13,14 @@ use super::rig::{ProxyClient, records, values};
 const OPEN: [&str; 6] =
     ["/", "/brokers", "/topics", "/v3/clusters", "/v3/clusters/:cluster", "/v3/clusters/:cluster/topics"];
 
-fn walk_all_routes(stranger: &ProxyClient, without_rights: &ProxyClient) {
+fn walk_all_routes(anonymous: &ProxyClient, without_rights: &ProxyClient) {
     let cluster_id = without_rights.cluster_id();
     for (method, route) in raftsman_http::proxy_routes() {
         let [existing, missing] = ["orders", "missing"].map(|name| {
             let path = route.replace(":cluster", &cluster_id).replace(":partition", "0");
             let path = path.replace(":topic", name).replace(":group", name);
             let body = json!({ "topic_name": name }).to_string();
-            assert_eq!(stranger.code(method, &path, &body), 40101, "{method} {path}");
+            assert_eq!(anonymous.code(method, &path, &body), 40101, "{method} {path}");
             let (status, answer) = without_rights.ask(method, &path, &body);
             (status, answer.to_string().replace(name, "NAME"))
         });
@@ -35,17 +35,17 @@ fn the_proxy_has_the_rights_and_the_quota_of_its_caller() {
     let settings = [("group.initial.rebalance.delay.ms", "0"), ("offsets.topic.num.partitions", "1")];
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &settings));
     let _certificates = cluster.close(Protection::Scram);
-    let stranger = ProxyClient::start(&mut cluster).remove(0).in_format("avro");
+    let anonymous = ProxyClient::start(&mut cluster).remove(0).in_format("avro");
     let [alice, admin] = [Protection::USER, Protection::ADMINISTRATOR].map(|user| {
         let login = BASE64_STANDARD.encode(format!("{user}:{}", Password::of(user, None).secret));
-        stranger.with_header(&format!("Authorization: Basic {login}"))
+        anonymous.with_header(&format!("Authorization: Basic {login}"))
     });
     for topic in ["orders", "payroll"] {
         cluster.tools().create_topic(topic, 1, 1);
     }
     admin.post("/topics/payroll", &json!({ "value_schema": "\"int\"", "records": [{ "value": 1 }] }));
     let of_admin = admin.subscriber("orders", "payroll");
-    walk_all_routes(&stranger, &alice);
+    walk_all_routes(&anonymous, &alice);
     cluster.node(1).wait_for_line(&["User:alice", "Write", "orders"]);
 
     cluster.allow(Protection::USER, &["--operation", "Write", "--topic", "orders", "--topic", "new"]);

@@ -62,9 +62,9 @@ if len(read) != count:
     sys.exit(f"{len(read)} of {count} records were read")
 
 refusals = []
-stranger = Consumer({**settings("wrong"), "group.id": "g", "error_cb": refusals.append})
-stranger.subscribe([topic])
+impostor = Consumer({**settings("wrong"), "group.id": "g", "error_cb": refusals.append})
+impostor.subscribe([topic])
 deadline = time.monotonic() + 60
 while not any(refusal.code() == KafkaError._AUTHENTICATION for refusal in refusals):
-    if stranger.poll(0.1) is not None or time.monotonic() > deadline:
+    if impostor.poll(0.1) is not None or time.monotonic() > deadline:
         sys.exit(f"a wrong password was not refused: {refusals}")

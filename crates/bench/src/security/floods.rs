@@ -1,4 +1,4 @@
-//! The latency of a user who is logged in, and the time of a new login, while strangers flood the
+//! The latency of a user who is logged in, and the time of a new login, while attackers flood the
 //! node's listener.
 
 use std::cell::Cell;
@@ -35,7 +35,7 @@ enum Flood {
     WrongPasswords,
 }
 
-/// The name of each, and how many strangers take part.
+/// The name of each, and how many attackers take part.
 const FLOODS: [(Flood, &str, usize); 3] = [
     (Flood::Silent, "connections that send nothing", 1_000),
     (Flood::Handshakes, "clients that repeat TLS handshakes", 100),
@@ -57,19 +57,19 @@ pub fn run() -> Result {
     cluster.allow(Protection::USER, &["--operation", "Write", "--topic", TOPIC]);
     let (address, user) =
         (cluster.nodes[0].client_address, Protection::Scram.identity(Protection::USER, &certificates));
-    for (flood, name, strangers) in FLOODS {
+    for (flood, name, attackers) in FLOODS {
         let (mut calm, mut flooded, mut rates) = (Vec::new(), Vec::new(), Vec::new());
         for _ in 0..ROUNDS {
             calm.push(block_on(measure(address, &user))?);
             let (end, ended) = tokio::sync::oneshot::channel();
             let identity = flood.identity(&user);
-            let flooding = std::thread::spawn(move || flood.run(address, &identity, strangers, ended));
+            let flooding = std::thread::spawn(move || flood.run(address, &identity, attackers, ended));
             std::thread::sleep(HEAD_START);
             flooded.push(block_on(measure(address, &user))?);
             drop(end);
             rates.push(flooding.join().map_err(|_| "the flood has panicked")??);
         }
-        println!("{strangers} {name}, {:.0} connections a second", median(rates));
+        println!("{attackers} {name}, {:.0} connections a second", median(rates));
         for (state, rounds) in [("without", &calm), ("with", &flooded)] {
             figure(
                 &format!("p99 of a Produce {state}"),
@@ -127,19 +127,19 @@ impl Flood {
 
     /// Connects again and again until `ended`, and returns the connections a second.
     ///
-    /// A stranger has a machine of its own. Here it gets only the CPU time that nothing else wants.
+    /// An attacker has a machine of its own. Here it gets only the CPU time that nothing else wants.
     fn run(
         self,
         address: SocketAddr,
         identity: &Identity,
-        strangers: usize,
+        attackers: usize,
         ended: tokio::sync::oneshot::Receiver<()>,
     ) -> Result<f64, String> {
         yield_to_all_threads().map_err(|error| error.to_string())?;
         let runtime = Builder::new_current_thread().enable_all().build().map_err(|error| error.to_string())?;
         let (tasks, connections, began) = (LocalSet::new(), Rc::new(Cell::new(0.0)), Instant::now());
         let options = ClientOptions { security: identity.security(), ..ClientOptions::default() };
-        for _ in 0..strangers {
+        for _ in 0..attackers {
             let (options, connections) = (options.clone(), Rc::clone(&connections));
             tasks.spawn_local(async move {
                 loop {
@@ -153,7 +153,7 @@ impl Flood {
         Ok(connections.get() / began.elapsed().as_secs_f64())
     }
 
-    /// One connection, to its end. Whether the node refuses it makes no difference to a stranger.
+    /// One connection, to its end. Whether the node refuses it makes no difference to an attacker.
     async fn visit(self, address: SocketAddr, options: &ClientOptions) {
         if let Flood::Silent = self {
             if let Ok(mut stream) = TcpStream::connect(address).await {

@@ -1,4 +1,4 @@
-//! The memory that a node holds for a stranger who sends as much as it may, and then stalls.
+//! The memory that a node holds for an unauthenticated client that sends all it may, then stalls.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::meter::memory_mib;
 use crate::processes::allow_many_files;
 use crate::report::{Result, figure};
 
-const STRANGERS: usize = 1_000;
+const CONNECTIONS: usize = 1_000;
 /// Just below the limits of a handshake and of a request before the login, which are 32 KiB.
 const SENT_BYTES: usize = 32_000;
 /// Lets the node read what was sent.
@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 pub fn run() -> Result {
     allow_many_files()?;
-    println!("memory for each of {STRANGERS} connections without a login");
+    println!("memory for each of {CONNECTIONS} connections without a login");
     let request = [&(SENT_BYTES as u32 + 1).to_be_bytes()[..], &[1; SENT_BYTES]].concat();
     for (what, has_tls, sent) in [
         ("nothing sent", false, Vec::new()),
@@ -38,14 +38,14 @@ pub fn run() -> Result {
             let _open = stall(cluster.nodes[0].client_address, &security, &sent).await?;
             Ok(memory_mib(&cluster)[0] - before)
         })?;
-        figure(what, format!("{:.1} KiB", added_mib * 1024.0 / STRANGERS as f64), "64 KiB");
+        figure(what, format!("{:.1} KiB", added_mib * 1024.0 / CONNECTIONS as f64), "64 KiB");
     }
     Ok(())
 }
 
 async fn stall(address: SocketAddr, security: &Security, sent: &[u8]) -> Result<Vec<Stream>> {
     let mut streams = Vec::new();
-    for _ in 0..STRANGERS {
+    for _ in 0..CONNECTIONS {
         let mut stream = raftsman_net::connect(&address.ip().to_string(), address.port(), security).await?;
         stream.write_all(sent).await?;
         stream.flush().await?;

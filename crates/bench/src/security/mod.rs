@@ -1,4 +1,4 @@
-//! What TLS, ACLs and quotas cost, and what strangers can do to a node and its users. Each part
+//! What TLS, ACLs and quotas cost, and what attackers can do to a node and its users. Each part
 //! compares two states of one node.
 
 mod acls;

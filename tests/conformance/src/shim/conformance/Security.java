@@ -96,7 +96,7 @@ public final class Security {
         } else if (builder != null && RULES.containsKey(builder)) {
             settings.put("ssl.principal.mapping.rules", RULES.get(builder));
         }
-        // A test's brokers may have no token for each other, which here ends the start. Its provider issues one to any client.
+        // A test's brokers may have no token for each other, which here fails at startup. Its provider issues one to any client.
         String keys = test.get(prefix + "oauthbearer.sasl.oauthbearer.jwks.endpoint.url");
         if (keys != null) {
             settings.putIfAbsent("sasl.oauthbearer.token.endpoint.url", keys.replaceFirst("jwks$", "token"));
