@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use raftsman_testkit::{ClusterOptions, Need, RELEASES, released_binary};
+use raftsman_testkit::{ClusterOptions, Need, RELEASE_WITHOUT_JOURNAL, released_binary};
 
 /// The nodes that a fault affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -165,8 +165,8 @@ impl Fault {
     }
 }
 
-/// The program from which clusters are upgraded: that of `RAFTSMAN_RELEASE`, or the newest release.
+/// The program from which clusters are upgraded. `RAFTSMAN_RELEASE` selects another release.
 fn released() -> PathBuf {
-    let release = std::env::var("RAFTSMAN_RELEASE").unwrap_or_else(|_| RELEASES[RELEASES.len() - 1].to_owned());
+    let release = std::env::var("RAFTSMAN_RELEASE").unwrap_or_else(|_| RELEASE_WITHOUT_JOURNAL.to_owned());
     released_binary(&release).expect("the release can be built")
 }

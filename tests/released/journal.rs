@@ -1,11 +1,11 @@
 //! A release must not open a directory whose segments lack the records of a journal.
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, RELEASES, released_binary};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, RELEASE_WITHOUT_JOURNAL, released_binary};
 
 #[test]
 #[ignore = "needs the history"]
 fn a_release_refuses_a_journal_and_opens_the_directory_after_a_clean_stop() {
-    let release = released_binary(RELEASES[RELEASES.len() - 1]).expect("the release can be built");
+    let release = released_binary(RELEASE_WITHOUT_JOURNAL).expect("the release can be built");
     // The release starts first, so that the metadata stays at its level.
     let options = ClusterOptions { program: Some(release.clone()), ..ClusterOptions::new(1, &[]) };
     let mut cluster = ProcessCluster::start(&options);

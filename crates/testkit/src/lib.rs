@@ -49,7 +49,7 @@ pub use process_cluster::{ClusterOptions, ProcessCluster, free_ports};
 pub use process_node::ProcessNode;
 pub use protection::Protection;
 pub use raftsman_client::{CommitFloor, Found, History, Indeterminate, Outcome, Reads, Verdict};
-pub use released::{RELEASES, released_binary};
+pub use released::{RELEASE_WITHOUT_JOURNAL, RELEASES, released_binary};
 pub use running_command::{RunningCommand, is_alive, signal_process};
 pub use tools::Tools;
 pub use wait::{PATIENCE, timed_out, try_wait_until, try_wait_until_some, wait_until, wait_until_some};

@@ -8,7 +8,11 @@ use std::process::Command;
 use crate::{Need, cargo, execute, repository, target};
 
 /// The commits that count as released, the oldest first.
-pub const RELEASES: [&str; 2] = ["d5a8b3b", "30cb773"];
+pub const RELEASES: [&str; 3] = ["d5a8b3b", "30cb773", "e4909e7"];
+
+/// The last release without the journal. Rolling upgrades also start from it by default, so that
+/// CI builds only one release.
+pub const RELEASE_WITHOUT_JOURNAL: &str = "30cb773";
 
 /// The path of a release's `raftsman` program. It is built on first use, in the target directory
 /// and the profile of this workspace, so that it shares the dependencies.
@@ -29,12 +33,29 @@ pub fn released_binary(release: &str) -> Result<PathBuf, String> {
         execute(Command::new("git").current_dir(repository()).args(["archive", release, "--output"]).arg(&archive))?;
         execute(Command::new("tar").arg("-xf").arg(&archive).current_dir(&source))?;
         adapt_manifests(&source, release, &name).map_err(failed)?;
+        share_dependencies(&source).map_err(failed)?;
         let mut build = cargo();
-        build.args(["build", "--quiet", "--package", "raftsman-cli", "--target-dir"]).arg(target());
+        build.args(["build", "--quiet", "--package", "raftsman-cli", "--package", "features", "--bin", &name]);
+        build.arg("--target-dir").arg(target());
         execute(build.current_dir(&source).env("CARGO_INCREMENTAL", "0"))?;
         fs::rename(target().join("debug").join(&name), &binary).map_err(failed)?;
     }
     Ok(binary)
+}
+
+/// Makes the release use today's versions and features of third-party crates, so that Cargo reuses
+/// their builds. The package `features` only takes part in feature resolution, and is not compiled.
+fn share_dependencies(source: &Path) -> io::Result<()> {
+    let mut manifest = "[package]\nname = \"features\"\nedition = \"2024\"\n[dependencies]\n".to_owned();
+    manifest += "proptest.workspace = true\n";
+    for name in ["server", "tools", "fuzz"] {
+        manifest += &format!("raftsman-{name}.path = '{}'\n", repository().join("crates").join(name).display());
+    }
+    let package = source.join("crates/features");
+    fs::create_dir_all(package.join("src"))?;
+    fs::write(package.join("src/lib.rs"), "")?;
+    fs::write(package.join("Cargo.toml"), manifest)?;
+    fs::copy(repository().join("Cargo.lock"), source.join("Cargo.lock")).map(drop)
 }
 
 /// Gives the release today's profiles, and its program and crates a name and version of their own.
@@ -55,5 +76,8 @@ fn adapt_manifests(source: &Path, release: &str, name: &str) -> io::Result<()> {
     let profiles: Vec<&str> = profiles.lines().filter(|line| !line.starts_with("raftsman-")).collect();
     fs::write(source.join("Cargo.toml"), format!("{workspace}{PROFILES}{}", profiles.join("\n")))?;
     let cli = source.join("crates/cli/Cargo.toml");
-    fs::write(&cli, fs::read_to_string(&cli)?.replace("name = \"raftsman\"", &format!("name = \"{name}\"")))
+    fs::write(
+        &cli,
+        fs::read_to_string(&cli)?.replace("[[bin]]\nname = \"raftsman\"", &format!("[[bin]]\nname = \"{name}\"")),
+    )
 }
