@@ -15,12 +15,12 @@ use raftsman_net::{NetworkThreads, ProvisionalAuth};
 use raftsman_settings::node;
 use raftsman_types::BrokerId;
 
-use crate::in_force::in_force;
 use crate::logging;
 use crate::network::{Machine, network};
 use crate::node_security::NodeSecurity;
 use crate::server::StartError;
 use crate::users::token_key;
+use crate::wiring::in_force;
 
 /// The longest request. A controller takes no longer one from a broker either.
 const REQUEST_MAX_BYTES: usize = 8 << 20;

@@ -81,7 +81,7 @@ fn names_no_bucket(config: &ServerConfig) -> bool {
 /// it could not serve.
 pub(crate) async fn lacks_bucket(broker: &BrokerHandle) -> String {
     let state = broker.state();
-    // Earlier images may have topics that were deleted since.
+    // The cached image is empty until the metadata has this broker's registration.
     if state.config.remote.is_none()
         && metadata_is_current(state).wait_for(|is_current| *is_current).await.is_ok()
         && let Some(name) = tiered_topic(&state.metadata.load())

@@ -15,7 +15,7 @@ use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
 use crate::self_check::AdvertisedAddress;
 use crate::supervisor::Supervisor;
-use crate::takeover::{Arrival, TakeoverError};
+use crate::takeover::{FromKafka, TakeoverError};
 use crate::wiring::{broker_config, controller_config};
 use crate::{console, kafka_clients, rest};
 
@@ -65,7 +65,7 @@ impl Server {
         raise_open_files();
         let remote = remote_config(&config)?;
         // Before the ports, so that a Kafka that still runs is named as the cause.
-        let arrival = Arrival::find(&config)?;
+        let from_kafka = FromKafka::find(&config)?;
         let mut sockets = match bound {
             Some(bound) => bound,
             None => bind_all(&config)?,
@@ -75,10 +75,10 @@ impl Server {
             .map(|socket| Ok((socket.name.to_string(), socket.listener.local_addr()?)))
             .collect::<Result<Vec<_>, std::io::Error>>()?;
         fill_in_controller_port(&mut config, &addresses);
-        if let Some(arrival) = arrival {
+        if let Some(from_kafka) = from_kafka {
             let is_controllers = |name: &str| config.listeners.controller.as_ref().is_some_and(|it| it.name == name);
             let socket = sockets.iter().find(|socket| is_controllers(&socket.name));
-            arrival.complete(&mut config, socket.map(|socket| socket.listener.try_clone()).transpose()?)?;
+            from_kafka.complete(&mut config, socket.map(|socket| socket.listener.try_clone()).transpose()?)?;
         }
         let security = NodeSecurity::load(&config)?;
         let mut directories = prepare_directories(&config)?;

@@ -262,8 +262,8 @@ async fn accept_when_admitted(
 /// If a network thread does not respond for this long while a disk accepts no writes, it is stuck.
 const THREAD_PATIENCE: Duration = Duration::from_millis(250);
 
-/// Replaces network threads that are stuck in a write. The publisher may wait for that replica, too,
-/// so requests get new metadata without it: clients have to learn of new leaders, and lose rights.
+/// Replaces network threads that are stuck in a write. The metadata publisher may be blocked on the
+/// same replica. It is bypassed, so that leader changes and revoked ACLs still take effect.
 async fn free_clients_of_stuck_writes(
     mut stuck_writes: watch::Receiver<bool>,
     metadata: MetadataCache,

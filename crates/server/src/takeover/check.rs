@@ -10,7 +10,7 @@ use raftsman_config::{ServerConfig, Warning};
 use raftsman_log::dir::{ConversionForecast, SurveyedReplica, is_in_use, visit_records};
 use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_metadata::{MetadataImage, features};
-use raftsman_takeover::agreement::{Decision, Direction, Meeting, Report};
+use raftsman_takeover::agreement::{Barrier, Decision, Direction, Report};
 use raftsman_takeover::kraft::{KafkaMetadata, SegmentEnd, level};
 use raftsman_takeover::{Findings, different_defaults};
 use raftsman_types::MonotonicTime;
@@ -189,12 +189,12 @@ impl CheckReport {
 
     /// Asks a meeting that only this node attends.
     fn check_agreement(&mut self, config: &ServerConfig, image: &MetadataImage, kafka: &KafkaMetadata, report: Report) {
-        let mut meeting = Meeting::new(report.clone(), node::voters(config, kafka), image, Some(kafka.clone()), None);
-        let nodes: Vec<String> = meeting.required().map(|id| id.to_string()).collect();
+        let mut barrier = Barrier::new(report.clone(), node::voters(config, kafka), image, Some(kafka.clone()), None);
+        let nodes: Vec<String> = barrier.required().map(|id| id.to_string()).collect();
         if nodes.len() > 1 {
             self.summary.push(format!("The takeover waits for nodes {}: check each of them.", nodes.join(", ")));
         }
-        if let Decision::Stop(obstacle) = meeting.hear(MonotonicTime::from_millis(0), report) {
+        if let Decision::Stop(obstacle) = barrier.on_report(MonotonicTime::from_millis(0), report) {
             self.findings.obstacles.push(obstacle);
         }
     }

@@ -2,26 +2,26 @@
 //! are its files and connections.
 //!
 //! Reading order: `directories` (whose they are, and their marks), `kafka_log` (Kafka's metadata
-//! files), `attendance` (reports to the controllers), `chair` (a controller's answers), then `arrival`,
-//! `departure` and `check`, one for each command.
+//! files), `barrier_client` (reports to the controllers), `barrier_service` (a controller's answers), then `from_kafka`,
+//! `to_kafka` and `check`, one for each command.
 
-mod arrival;
-mod attendance;
-mod chair;
+mod barrier_client;
+mod barrier_service;
 mod check;
-mod departure;
 mod directories;
+mod from_kafka;
 mod kafka_log;
 mod node;
-mod wait_log;
+mod to_kafka;
+mod wait_reasons;
 mod wire;
 
 use std::fmt::Display;
 use std::path::Path;
 
-pub(crate) use arrival::Arrival;
 pub use check::{CheckReport, check};
-pub use departure::give_back;
+pub(crate) use from_kafka::FromKafka;
+pub use to_kafka::give_back;
 
 /// Why a node cannot change sides. The text says what to do.
 #[derive(Debug, thiserror::Error)]

@@ -12,8 +12,8 @@
 //! The mark is the only state. After a kill the nodes begin again with their reports, and since claimed
 //! logs are frozen, the same voter decides the same.
 
-mod meeting;
+mod barrier;
 mod report;
 
-pub use meeting::{Decision, Meeting};
+pub use barrier::{Barrier, Decision};
 pub use report::{Direction, FirstMember, ReplicaEpoch, Report, Stage};

@@ -1,5 +1,5 @@
 use raftsman_protocol::messages::cluster_metadata_records::RegisterBrokerRecord;
-use raftsman_takeover::agreement::{Decision, Direction, Meeting, ReplicaEpoch, Report, Stage};
+use raftsman_takeover::agreement::{Barrier, Decision, Direction, ReplicaEpoch, Report, Stage};
 use raftsman_takeover::kraft::{KafkaMetadata, KafkaRecord, Position};
 use raftsman_types::{BrokerId, LeaderEpoch, MonotonicTime, TopicId, TopicIdPartition, Uuid};
 
@@ -15,14 +15,14 @@ fn report(node: i32, stage: Stage) -> Report {
 }
 
 /// Voters are 1, 5 and 6, and brokers 1 to 3.
-fn meeting(own: Report, kafka: &KafkaMetadata) -> Meeting {
+fn barrier(own: Report, kafka: &KafkaMetadata) -> Barrier {
     let taken_over = (own.direction == Direction::FromKafka).then(|| kafka.clone());
-    Meeting::new(own, [1, 5, 6].map(BrokerId).into(), &imported(kafka).0, taken_over, None)
+    Barrier::new(own, [1, 5, 6].map(BrokerId).into(), &imported(kafka).0, taken_over, None)
 }
 
 /// The answer to the last report.
-fn hear(meeting: &mut Meeting, reports: impl IntoIterator<Item = Report>) -> Decision {
-    reports.into_iter().map(|report| meeting.hear(NOW, report)).fold(None, |_, decision| Some(decision)).unwrap()
+fn on_report(barrier: &mut Barrier, reports: impl IntoIterator<Item = Report>) -> Decision {
+    reports.into_iter().map(|report| barrier.on_report(NOW, report)).fold(None, |_, decision| Some(decision)).unwrap()
 }
 
 fn all(stage: Stage) -> [Report; 5] {
@@ -32,17 +32,21 @@ fn all(stage: Stage) -> [Report; 5] {
 #[test]
 fn all_claim_when_all_are_there_and_one_commits_when_all_have() {
     let retired = RegisterBrokerRecord { broker_id: 9, fenced: true, ..RegisterBrokerRecord::default() };
-    let mut meeting = meeting(report(1, Stage::Ready), &kafka([KafkaRecord::RegisterBroker(retired)]));
-    assert_eq!(meeting.hear(NOW, report(2, Stage::Ready)), Decision::Wait("nodes 3, 5, 6".into()));
-    assert_eq!(hear(&mut meeting, all(Stage::Ready)), Decision::Claim);
-    let waiting = hear(&mut meeting, [2, 5, 6, 1].map(|node| report(node, Stage::Claimed)));
+    let mut barrier = barrier(report(1, Stage::Ready), &kafka([KafkaRecord::RegisterBroker(retired)]));
+    assert_eq!(barrier.on_report(NOW, report(2, Stage::Ready)), Decision::Wait("nodes 3, 5, 6".into()));
+    assert_eq!(on_report(&mut barrier, all(Stage::Ready)), Decision::Claim);
+    let waiting = on_report(&mut barrier, [2, 5, 6, 1].map(|node| report(node, Stage::Claimed)));
     assert_eq!(waiting, Decision::Wait("the directories of node 3 to be marked".into()));
-    assert_eq!(meeting.hear(LATER, report(1, Stage::Claimed)), Decision::Wait("node 3".into()), "Kafka may run there");
     assert_eq!(
-        meeting.hear(LATER, report(3, Stage::Claimed)),
+        barrier.on_report(LATER, report(1, Stage::Claimed)),
+        Decision::Wait("node 3".into()),
+        "Kafka may run there"
+    );
+    assert_eq!(
+        barrier.on_report(LATER, report(3, Stage::Claimed)),
         Decision::Wait("controller 1 to form the cluster".into())
     );
-    assert_eq!(meeting.hear(LATER, report(1, Stage::Claimed)), Decision::Commit);
+    assert_eq!(barrier.on_report(LATER, report(1, Stage::Claimed)), Decision::Commit);
 }
 
 #[test]
@@ -57,8 +61,9 @@ fn of_all_orders_of_logs_exactly_one_voter_decides() {
             .collect();
         let commits = |own: &&Report| {
             let brokers = [2, 3].map(|node| Report { position: Position::default(), ..report(node, Stage::Claimed) });
-            let mut meeting = meeting((*own).clone(), &KafkaMetadata { position: own.position, ..kafka([]) });
-            hear(&mut meeting, brokers.into_iter().chain(voters.clone()).chain([(*own).clone()])) == Decision::Commit
+            let mut barrier = barrier((*own).clone(), &KafkaMetadata { position: own.position, ..kafka([]) });
+            on_report(&mut barrier, brokers.into_iter().chain(voters.clone()).chain([(*own).clone()]))
+                == Decision::Commit
         };
         let deciding: Vec<Position> = voters.iter().filter(commits).map(|own| own.position).collect();
         assert_eq!(deciding, [ends.into_iter().max().unwrap()], "{ends:?}");
@@ -70,11 +75,11 @@ fn a_minority_can_be_given_up_if_all_voters_say_so() {
     let without =
         |report: Report, ids: &[i32]| Report { without: ids.iter().copied().map(BrokerId).collect(), ..report };
     let own = without(report(1, Stage::Ready), &[3, 6]);
-    let mut meeting = meeting(own.clone(), &kafka([]));
-    let differing = hear(&mut meeting, [report(2, Stage::Ready), report(5, Stage::Ready)]);
+    let mut barrier = barrier(own.clone(), &kafka([]));
+    let differing = on_report(&mut barrier, [report(2, Stage::Ready), report(5, Stage::Ready)]);
     assert_eq!(differing, Decision::Wait("controllers 1 and 5 to have the same takeover.without".into()));
-    assert_eq!(meeting.hear(NOW, without(report(5, Stage::Ready), &[3, 6])), Decision::Claim);
-    assert!(matches!(meeting.hear(NOW, without(own, &[5, 6])), Decision::Stop(text) if text.contains("majority")));
+    assert_eq!(barrier.on_report(NOW, without(report(5, Stage::Ready), &[3, 6])), Decision::Claim);
+    assert!(matches!(barrier.on_report(NOW, without(own, &[5, 6])), Decision::Stop(text) if text.contains("majority")));
 }
 
 #[test]
@@ -94,14 +99,14 @@ fn a_node_that_is_ahead_of_all_voters_or_open_stops_everything() {
         (Report { cluster_id: "d".into(), ..report(2, Stage::Ready) }, Some("belongs to cluster d")),
     ] {
         let decision =
-            hear(&mut meeting(report(1, Stage::Ready), &kafka([])), all(Stage::Ready).into_iter().chain([odd]));
+            on_report(&mut barrier(report(1, Stage::Ready), &kafka([])), all(Stage::Ready).into_iter().chain([odd]));
         match words {
             Some(words) => assert!(matches!(&decision, Decision::Stop(text) if text.contains(words)), "{decision:?}"),
             None => assert_eq!(decision, Decision::Claim),
         }
     }
     let reports = all(Stage::Ready).map(|report| Report { has_authorizer: report.node_id.0 != 3, ..report });
-    let decision = hear(&mut meeting(report(1, Stage::Ready), &kafka([acl(3)])), reports);
+    let decision = on_report(&mut barrier(report(1, Stage::Ready), &kafka([acl(3)])), reports);
     assert!(matches!(&decision, Decision::Stop(text) if text.contains("node 3 has no authorizer")), "{decision:?}");
 }
 
@@ -109,22 +114,22 @@ fn a_node_that_is_ahead_of_all_voters_or_open_stops_everything() {
 fn on_the_way_back_the_voter_with_raftsmans_log_decides_and_finishes_last() {
     let back = |node, stage| Report { direction: Direction::ToKafka, ..report(node, stage) };
     let own = Report { has_raftsman_log: true, position: Position::default(), ..back(1, Stage::Claimed) };
-    let mut meeting = meeting(own.clone(), &kafka([]));
-    assert_eq!(hear(&mut meeting, [2, 3, 5, 6].map(|node| back(node, Stage::Claimed))), Decision::Commit);
-    hear(&mut meeting, [2, 5, 6].map(|node| back(node, Stage::Done)));
-    assert_eq!(meeting.hear(NOW, own.clone()), Decision::Wait("node 3 to store Kafka's metadata".into()));
-    assert_eq!(hear(&mut meeting, [back(3, Stage::Done), own.clone()]), Decision::Commit);
-    assert!(matches!(meeting.hear(NOW, report(2, Stage::Ready)), Decision::Defer(_)), "it goes the other way");
+    let mut barrier = barrier(own.clone(), &kafka([]));
+    assert_eq!(on_report(&mut barrier, [2, 3, 5, 6].map(|node| back(node, Stage::Claimed))), Decision::Commit);
+    on_report(&mut barrier, [2, 5, 6].map(|node| back(node, Stage::Done)));
+    assert_eq!(barrier.on_report(NOW, own.clone()), Decision::Wait("node 3 to store Kafka's metadata".into()));
+    assert_eq!(on_report(&mut barrier, [back(3, Stage::Done), own.clone()]), Decision::Commit);
+    assert!(matches!(barrier.on_report(NOW, report(2, Stage::Ready)), Decision::Defer(_)), "it goes the other way");
 
-    meeting.hear(NOW, back(9, Stage::Claimed));
-    assert_eq!(meeting.hear(NOW, own.clone()), Decision::Wait("node 9 to store Kafka's metadata".into()));
-    assert_eq!(meeting.hear(LATER, own), Decision::Commit, "a node that need not be there may go away");
+    barrier.on_report(NOW, back(9, Stage::Claimed));
+    assert_eq!(barrier.on_report(NOW, own.clone()), Decision::Wait("node 9 to store Kafka's metadata".into()));
+    assert_eq!(barrier.on_report(LATER, own), Decision::Commit, "a node that need not be there may go away");
 
     let export = Position { epoch: 100_004, end_offset: 500 };
-    assert!(meeting.is_superseded(export), "a majority is Kafka's with its old files");
-    meeting.hear(LATER, Report { position: export, ..back(5, Stage::Done) });
-    assert!(!meeting.is_superseded(export));
-    meeting.hear(LATER, Report { position: export, ..back(6, Stage::Done) });
-    meeting.hear(LATER, Report { position: Position { epoch: 100_005, end_offset: 501 }, ..back(5, Stage::Done) });
-    assert!(meeting.is_superseded(export), "Kafka has run since");
+    assert!(barrier.is_superseded(export), "a majority is Kafka's with its old files");
+    barrier.on_report(LATER, Report { position: export, ..back(5, Stage::Done) });
+    assert!(!barrier.is_superseded(export));
+    barrier.on_report(LATER, Report { position: export, ..back(6, Stage::Done) });
+    barrier.on_report(LATER, Report { position: Position { epoch: 100_005, end_offset: 501 }, ..back(5, Stage::Done) });
+    assert!(barrier.is_superseded(export), "Kafka has run since");
 }

@@ -4,7 +4,7 @@ use raftsman_broker::config::{Limit, ShareConfig, ShareGroupConfig};
 use raftsman_config::{ConfigError, ServerConfig, Settings};
 use raftsman_settings::{Setting, node};
 
-use crate::consumer_groups::bounded;
+use super::consumer_groups::bounded;
 
 /// The settings of share groups.
 ///

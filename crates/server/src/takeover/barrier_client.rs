@@ -17,8 +17,8 @@ use tokio::runtime::Runtime;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::chair::Chair;
-use super::wait_log::{Delay, WaitLog};
+use super::barrier_service::BarrierService;
+use super::wait_reasons::{Delay, WaitReasons};
 use super::{TakeoverError, wire};
 use crate::node_security::NodeSecurity;
 
@@ -46,15 +46,15 @@ struct Answer {
 }
 
 /// Dropping it closes its connections and its handle of the listener.
-pub(super) struct Attendance {
+pub(super) struct BarrierClient {
     runtime: Runtime,
     report: watch::Sender<Report>,
     answers: mpsc::Receiver<Answer>,
-    wait_log: WaitLog,
+    wait_reasons: WaitReasons,
     clients: Option<KafkaClients>,
 }
 
-impl Attendance {
+impl BarrierClient {
     /// Reports to the controllers of the settings and to `further` ones. A controller also has a chair,
     /// and its listener.
     pub fn begin(
@@ -62,8 +62,8 @@ impl Attendance {
         security: &NodeSecurity,
         report: Report,
         further: Vec<(String, u16)>,
-        controller: Option<(Arc<Chair>, ListeningSocket)>,
-    ) -> Result<Attendance, TakeoverError> {
+        controller: Option<(Arc<BarrierService>, ListeningSocket)>,
+    ) -> Result<BarrierClient, TakeoverError> {
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         let runtime =
             runtime.worker_threads(1).thread_name("takeover").enable_all().build().map_err(TakeoverError::of)?;
@@ -77,13 +77,13 @@ impl Attendance {
             tokio::spawn(repeat(address, report.subscribe(), sender.clone(), ask));
         }
         let mut clients = None;
-        if let Some((chair, socket)) = controller {
-            clients = Some(chair.clone().serve(config, security, socket)?);
-            let ask = move |report| std::future::ready(Ok(chair.hear(report)));
+        if let Some((barrier_service, socket)) = controller {
+            clients = Some(barrier_service.clone().serve(config, security, socket)?);
+            let ask = move |report| std::future::ready(Ok(barrier_service.on_report(report)));
             tokio::spawn(repeat(String::new(), report.subscribe(), sender, ask));
         }
         drop(entered);
-        Ok(Attendance { runtime, report, answers, wait_log: WaitLog::new(), clients })
+        Ok(BarrierClient { runtime, report, answers, wait_reasons: WaitReasons::new(), clients })
     }
 
     pub fn runtime(&self) -> &Runtime {
@@ -135,7 +135,7 @@ impl Attendance {
                 Ok(Verdict::Defer(whom)) => Delay::ByOther(whom),
                 Err(why) => Delay::Absent(why),
             };
-            self.wait_log.note(address, delay, &report);
+            self.wait_reasons.note(address, delay, &report);
         }
     }
 
@@ -146,7 +146,7 @@ impl Attendance {
     }
 }
 
-impl Drop for Attendance {
+impl Drop for BarrierClient {
     fn drop(&mut self) {
         if let Some(clients) = &self.clients {
             clients.threads.stop();

@@ -10,13 +10,13 @@ use raftsman_metadata::{ConfigResource, KafkaOrigin, MetadataImage, MetadataReco
 use raftsman_net::listener::ListeningSocket;
 use raftsman_rpc::takeover::Running;
 use raftsman_settings::node as setting;
-use raftsman_takeover::agreement::{Direction, FirstMember, Meeting, Report, Stage};
+use raftsman_takeover::agreement::{Barrier, Direction, FirstMember, Report, Stage};
 use raftsman_takeover::kraft::{KafkaMetadata, SegmentEnd, level};
 use raftsman_takeover::{export_position, no_authorizer};
 use raftsman_types::{BrokerEpoch, BrokerId};
 
-use super::attendance::{Attendance, Instruction};
-use super::chair::Chair;
+use super::barrier_client::{BarrierClient, Instruction};
+use super::barrier_service::BarrierService;
 use super::directories::{NodeDirectories, Owner};
 use super::{TakeoverError, kafka_log, node};
 use crate::node_security::NodeSecurity;
@@ -25,7 +25,7 @@ use crate::node_security::NodeSecurity;
 const SEARCH: Duration = Duration::from_secs(2);
 
 /// The locked directories of a node that is Kafka's, or has not joined since it was.
-pub(crate) struct Arrival {
+pub(crate) struct FromKafka {
     directories: NodeDirectories,
     cluster_id: String,
     stage: Stage,
@@ -33,12 +33,12 @@ pub(crate) struct Arrival {
     store: Option<StoppedController>,
 }
 
-impl Arrival {
+impl FromKafka {
     /// `None` if the directories are Raftsman's.
     ///
     /// # Errors
     /// They are neither that nor fit for a takeover.
-    pub fn find(config: &ServerConfig) -> Result<Option<Arrival>, TakeoverError> {
+    pub fn find(config: &ServerConfig) -> Result<Option<FromKafka>, TakeoverError> {
         if NodeDirectories::read(config).owner()? == Owner::Raftsman {
             if config.settings.is_given(setting::TAKEOVER_WITHOUT) {
                 tracing::warn!(
@@ -67,7 +67,7 @@ impl Arrival {
             Owner::Kafka => Stage::Ready,
             Owner::Arriving => Stage::Claimed,
         };
-        Ok(Some(Arrival { cluster_id: directories.cluster_id(owner)?, directories, stage, store: None }))
+        Ok(Some(FromKafka { cluster_id: directories.cluster_id(owner)?, directories, stage, store: None }))
     }
 
     /// Returns when the cluster is Raftsman's and this node can start as usual, however long that
@@ -121,28 +121,28 @@ impl Arrival {
         socket: Option<ListeningSocket>,
     ) -> Result<(), TakeoverError> {
         let (image, findings) = node::import(config, &report, kafka);
-        let meeting =
-            Meeting::new(report.clone(), node::voters(config, kafka), &image, Some(kafka.clone()), findings.refusal());
-        let chair = Chair::new(meeting, image.clone(), None);
-        let controller = socket.map(|socket| (chair.clone(), socket));
-        let mut attendance =
-            Attendance::begin(config, security, report, node::other_voters(config, kafka), controller)?;
+        let barrier =
+            Barrier::new(report.clone(), node::voters(config, kafka), &image, Some(kafka.clone()), findings.refusal());
+        let barrier_service = BarrierService::new(barrier, image.clone(), None);
+        let controller = socket.map(|socket| (barrier_service.clone(), socket));
+        let mut barrier_client =
+            BarrierClient::begin(config, security, report, node::other_voters(config, kafka), controller)?;
         loop {
-            match attendance.next(None)? {
+            match barrier_client.next(None)? {
                 Some(Instruction::Claim) => {
                     let member = self.claim(config, security, kafka)?;
-                    attendance.change_report(|report| (report.stage, report.member) = (Stage::Claimed, member));
+                    barrier_client.change_report(|report| (report.stage, report.member) = (Stage::Claimed, member));
                 }
                 Some(Instruction::Join(address, running)) => {
                     return self.join(config, security, kafka, &address, &running);
                 }
                 Some(Instruction::Finish) => {
-                    let (image, voters) = first_state(image, &chair.meeting())?;
+                    let (image, voters) = first_state(image, &barrier_service.barrier())?;
                     let store = self
                         .store
                         .as_mut()
                         .ok_or_else(|| TakeoverError::of("a broker was told to form the cluster"))?;
-                    attendance
+                    barrier_client
                         .runtime()
                         .block_on(store.form(&image, voters))
                         .map_err(TakeoverError::at(&self.directories.metadata_folder()))?;
@@ -237,8 +237,9 @@ impl Arrival {
         }
         let report =
             Report { position: kafka.position, ..Report::new(BrokerId::NONE, &self.cluster_id, Direction::FromKafka) };
-        let mut attendance = Attendance::begin(config, security, report, node::other_voters(config, kafka), None)?;
-        match attendance.next(Some(SEARCH)) {
+        let mut barrier_client =
+            BarrierClient::begin(config, security, report, node::other_voters(config, kafka), None)?;
+        match barrier_client.next(Some(SEARCH)) {
             Ok(Some(Instruction::Join(address, running))) => self.join(config, security, kafka, &address, &running),
             _ => Err(TakeoverError(format!(
                 "{why}. If other controllers are a majority, they can go ahead with takeover.without={}, and this node joins \
@@ -265,10 +266,10 @@ fn name_kafkas_voters(config: &mut ServerConfig, kafka: &KafkaMetadata) {
 /// nodes have to agree on it.
 fn first_state(
     mut image: MetadataImage,
-    meeting: &Meeting,
+    barrier: &Barrier,
 ) -> Result<(MetadataImage, BTreeMap<u64, QuorumNode>), TakeoverError> {
     let (resource, key) = (ConfigResource::cluster(), setting::MIN_INSYNC_REPLICAS.name());
-    let of_files = meeting.reports().filter_map(|report| report.min_insync_replicas).max();
+    let of_files = barrier.reports().filter_map(|report| report.min_insync_replicas).max();
     if let Some(value) = of_files.filter(|_| image.config(&resource, key).is_none()) {
         image.replay_record(&MetadataRecord::SetConfig {
             resource,
@@ -276,7 +277,7 @@ fn first_state(
             value: Some(value.to_string().into()),
         });
     }
-    let voters = meeting.voter_reports().map(|Report { node_id, member, .. }| {
+    let voters = barrier.voter_reports().map(|Report { node_id, member, .. }| {
         let no_controller =
             || TakeoverError(format!("node {node_id} is a voter, but process.roles has no controller there"));
         let FirstMember { raft_id, directory_id, host, port } = member.clone().ok_or_else(no_controller)?;

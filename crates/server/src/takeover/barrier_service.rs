@@ -14,7 +14,7 @@ use raftsman_rpc::takeover::takeover_server::{Takeover, TakeoverServer};
 use raftsman_rpc::takeover::verdict::Verdict;
 use raftsman_rpc::takeover::{self as pb, KafkaSnapshot, Step};
 use raftsman_takeover::Export;
-use raftsman_takeover::agreement::{Decision, Meeting, Report, Stage};
+use raftsman_takeover::agreement::{Barrier, Decision, Report, Stage};
 use raftsman_types::MonotonicTime;
 use tonic::{Request, Response, Status};
 
@@ -23,8 +23,8 @@ use crate::kafka_clients;
 use crate::network::{Machine, controller_listener};
 use crate::node_security::NodeSecurity;
 
-pub(super) struct Chair {
-    meeting: Mutex<Meeting>,
+pub(super) struct BarrierService {
+    barrier: Mutex<Barrier>,
     began: Instant,
     /// Has the ACLs and users that callers are checked against.
     image: Arc<MetadataImage>,
@@ -32,23 +32,23 @@ pub(super) struct Chair {
     export: Option<Export>,
 }
 
-impl Chair {
-    pub fn new(meeting: Meeting, image: MetadataImage, export: Option<Export>) -> Arc<Chair> {
-        Arc::new(Chair { meeting: Mutex::new(meeting), began: Instant::now(), image: Arc::new(image), export })
+impl BarrierService {
+    pub fn new(barrier: Barrier, image: MetadataImage, export: Option<Export>) -> Arc<BarrierService> {
+        Arc::new(BarrierService { barrier: Mutex::new(barrier), began: Instant::now(), image: Arc::new(image), export })
     }
 
-    pub fn meeting(&self) -> MutexGuard<'_, Meeting> {
-        self.meeting.lock()
+    pub fn barrier(&self) -> MutexGuard<'_, Barrier> {
+        self.barrier.lock()
     }
 
-    pub fn hear(&self, report: Report) -> Verdict {
-        let (mut meeting, is_done) = (self.meeting(), report.stage == Stage::Done);
-        match meeting.hear(MonotonicTime::from_start(self.began.elapsed()), report) {
+    pub fn on_report(&self, report: Report) -> Verdict {
+        let (mut barrier, is_done) = (self.barrier(), report.stage == Stage::Done);
+        match barrier.on_report(MonotonicTime::from_start(self.began.elapsed()), report) {
             Decision::Defer(text) => Verdict::Defer(text),
             Decision::Wait(text) => Verdict::Wait(text),
             Decision::Stop(text) => Verdict::Stop(text),
             Decision::Claim => Verdict::Claim(Step {}),
-            Decision::Commit => match self.export.as_ref().filter(|it| !is_done && !meeting.is_superseded(it.position))
+            Decision::Commit => match self.export.as_ref().filter(|it| !is_done && !barrier.is_superseded(it.position))
             {
                 Some(Export { position, snapshot, .. }) => {
                     Verdict::Store(KafkaSnapshot { file_name: position.snapshot_name(), content: snapshot.clone() })
@@ -61,7 +61,7 @@ impl Chair {
     /// Serves the controllers' listener, with its TLS, logins and ACLs, on the current runtime. The
     /// caller stops the returned threads.
     pub fn serve(
-        self: Arc<Chair>,
+        self: Arc<BarrierService>,
         config: &ServerConfig,
         security: &NodeSecurity,
         socket: ListeningSocket,
@@ -91,9 +91,9 @@ impl Chair {
 }
 
 #[tonic::async_trait]
-impl Takeover for Chair {
+impl Takeover for BarrierService {
     async fn report(&self, request: Request<pb::NodeReport>) -> Result<Response<pb::Verdict>, Status> {
         let report = wire::from_message(request.into_inner()).map_err(|e| Status::invalid_argument(e.to_string()))?;
-        Ok(Response::new(pb::Verdict { verdict: Some(self.hear(report)) }))
+        Ok(Response::new(pb::Verdict { verdict: Some(self.on_report(report)) }))
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use raftsman_takeover::agreement::{Direction, Report, Stage};
+use raftsman_types::WaitLog;
 
 /// The shortest time between two lines, and before the first one.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -21,22 +22,21 @@ pub(super) enum Delay {
 }
 
 #[derive(Debug)]
-pub(super) struct WaitLog {
+pub(super) struct WaitReasons {
     delays: BTreeMap<String, Delay>,
-    logged: (String, Instant),
+    log: WaitLog,
+    started: Instant,
 }
 
-impl WaitLog {
-    pub fn new() -> WaitLog {
-        WaitLog { delays: BTreeMap::new(), logged: (String::new(), Instant::now()) }
+impl WaitReasons {
+    pub fn new() -> WaitReasons {
+        WaitReasons { delays: BTreeMap::new(), log: WaitLog::repeating(PAUSE, REPEAT), started: Instant::now() }
     }
 
     pub fn note(&mut self, address: String, delay: Delay, report: &Report) {
         self.delays.insert(address, delay);
-        let (line, waited) = (self.line(report), self.logged.1.elapsed());
-        if waited >= if line == self.logged.0 { REPEAT } else { PAUSE } {
+        if let Some(line) = self.log.due(Some(self.line(report)), self.started.elapsed()) {
             tracing::warn!("{line}");
-            self.logged = (line, Instant::now());
         }
     }
 

@@ -4,7 +4,7 @@ use raftsman_broker::config::NetworkConfig;
 use raftsman_config::{Endpoint, ServerConfig, join_host_port};
 use raftsman_settings::node;
 
-use crate::share_groups::{min_insync_replicas, replication_factor};
+use super::share_groups::{min_insync_replicas, replication_factor};
 
 /// The values that DescribeConfigs has to return for settings whose value in force is neither the
 /// one in the file nor the default, but derived from the machine, from other settings or from a

@@ -2,7 +2,7 @@ use raftsman_broker::config::{Bounded, StreamsGroupConfig};
 use raftsman_config::{ConfigError, Settings};
 use raftsman_settings::node;
 
-use crate::consumer_groups::bounded;
+use super::consumer_groups::bounded;
 
 /// The settings of streams groups.
 ///

@@ -15,7 +15,7 @@ use crate::node_check::no_authorizer;
 const READY_FOR: Duration = Duration::from_secs(2);
 
 /// How long the way back is held up for a node that need not be there, after its last report.
-const GUEST_FOR: Duration = Duration::from_secs(10);
+const OPTIONAL_NODE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A voter's answer to a report.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub enum Decision {
 
 /// The reports that one controller has, with what its own metadata says about the cluster.
 #[derive(Debug)]
-pub struct Meeting {
+pub struct Barrier {
     node_id: BrokerId,
     voters: BTreeSet<BrokerId>,
     brokers: BTreeSet<BrokerId>,
@@ -44,10 +44,10 @@ pub struct Meeting {
     own: Report,
     others: BTreeMap<BrokerId, (Report, MonotonicTime)>,
     /// Nodes that are not waited for, but have come and are not done.
-    guests: BTreeMap<BrokerId, (Stage, MonotonicTime)>,
+    optional_nodes: BTreeMap<BrokerId, (Stage, MonotonicTime)>,
 }
 
-impl Meeting {
+impl Barrier {
     /// `image` is this controller's metadata, or what `import` makes of it.
     pub fn new(
         own: Report,
@@ -55,7 +55,7 @@ impl Meeting {
         image: &MetadataImage,
         kafka: Option<KafkaMetadata>,
         obstacle: Option<String>,
-    ) -> Meeting {
+    ) -> Barrier {
         // Brokers that were taken out of service are often still registered.
         let partitions = image.topics.values().flat_map(|topic| topic.partitions.values());
         let mut brokers: BTreeSet<BrokerId> = partitions.flat_map(|partition| &partition.replicas).copied().collect();
@@ -63,7 +63,7 @@ impl Meeting {
         brokers.extend(image.brokers.values().filter(|it| it.state != BrokerState::Fenced).map(|it| it.id));
         let in_service = kafka.iter().flat_map(|kafka| &kafka.brokers).filter(|(_, broker)| !broker.fenced);
         brokers.extend(in_service.map(|(id, _)| *id));
-        Meeting {
+        Barrier {
             node_id: own.node_id,
             voters,
             brokers,
@@ -71,12 +71,12 @@ impl Meeting {
             kafka,
             own,
             others: BTreeMap::new(),
-            guests: BTreeMap::new(),
+            optional_nodes: BTreeMap::new(),
         }
     }
 
     /// Takes a node's report, which may be this controller's own, and says what that node does next.
-    pub fn hear(&mut self, now: MonotonicTime, report: Report) -> Decision {
+    pub fn on_report(&mut self, now: MonotonicTime, report: Report) -> Decision {
         let (node_id, stage) = (report.node_id, report.stage);
         if report.cluster_id != self.own.cluster_id {
             return Decision::Stop(format!(
@@ -96,9 +96,10 @@ impl Meeting {
         } else if self.required().any(|required| required == node_id) {
             self.others.insert(node_id, (report, now));
         } else if node_id.0 >= 0 {
-            self.guests.insert(node_id, (stage, now));
+            self.optional_nodes.insert(node_id, (stage, now));
         }
-        self.guests.retain(|_, (stage, heard)| *stage < Stage::Done && now.since(*heard) <= GUEST_FOR);
+        self.optional_nodes
+            .retain(|_, (stage, heard)| *stage < Stage::Done && now.since(*heard) <= OPTIONAL_NODE_TIMEOUT);
         self.others.retain(|_, (report, heard)| report.stage > Stage::Ready || now.since(*heard) <= READY_FOR);
         self.hindrance().unwrap_or_else(|| self.next_step(node_id, stage))
     }
@@ -191,7 +192,7 @@ impl Meeting {
             (Direction::FromKafka, _) if is_own => Decision::Commit,
             (Direction::FromKafka, _) => Decision::Wait(format!("controller {} to form the cluster", self.node_id)),
             // The others need this controller's metadata until they have stored it.
-            (Direction::ToKafka, _) => match listed(unfinished.chain(self.guests.keys().copied()), NAMED_MAX) {
+            (Direction::ToKafka, _) => match listed(unfinished.chain(self.optional_nodes.keys().copied()), NAMED_MAX) {
                 unfinished if is_own && !unfinished.is_empty() => {
                     Decision::Wait(format!("node {unfinished} to store Kafka's metadata"))
                 }

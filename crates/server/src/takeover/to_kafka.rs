@@ -1,20 +1,20 @@
 //! `raftsman takeover --back`: gives a stopped node back to Kafka, together with all others.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use raftsman_config::ServerConfig;
 use raftsman_controller::{Controller, LastState};
 use raftsman_log::dir::Handover;
 use raftsman_rpc::takeover::KafkaSnapshot;
 use raftsman_settings::node as setting;
-use raftsman_takeover::agreement::{Direction, Meeting, Report, Stage};
+use raftsman_takeover::agreement::{Barrier, Direction, Report, Stage};
 use raftsman_takeover::kraft::{KafkaMetadata, Position, SegmentEnd, Voter, level};
 use raftsman_takeover::{ExportOptions, export};
 use raftsman_types::WallTime;
 
-use super::attendance::{Attendance, Instruction};
-use super::chair::Chair;
+use super::barrier_client::{BarrierClient, Instruction};
+use super::barrier_service::BarrierService;
 use super::directories::{NodeDirectories, Owner};
 use super::{TakeoverError, kafka_log, node};
 use crate::bind::bind;
@@ -54,18 +54,21 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
     }
     let controller = match &config.listeners.controller {
         Some(listener) => Some((
-            chair(config, &report, last, (&kafka, owner), may_upgrade)?,
+            barrier_service(config, &report, last, (&kafka, owner), may_upgrade)?,
             bind(listener).map_err(TakeoverError::of)?,
         )),
         None => None,
     };
-    let own_chair = controller.as_ref().map(|(chair, _)| chair.clone());
-    let is_needed =
-        || own_chair.as_ref().is_some_and(|chair| chair.meeting().reports().any(|it| it.stage < Stage::Done));
-    let mut attendance = Attendance::begin(config, &security, report, further, controller)?;
+    let own_service = controller.as_ref().map(|(barrier_service, _)| barrier_service.clone());
+    let is_needed = || {
+        own_service
+            .as_ref()
+            .is_some_and(|barrier_service| barrier_service.barrier().reports().any(|it| it.stage < Stage::Done))
+    };
+    let mut barrier_client = BarrierClient::begin(config, &security, report, further, controller)?;
     loop {
         let mut stored = None;
-        stage = match attendance.next((stage == Stage::Done).then_some(CONFIRMATION))? {
+        stage = match barrier_client.next((stage == Stage::Done).then_some(CONFIRMATION))? {
             Some(Instruction::Claim) => claim(&mut directories, &cluster_id)?,
             Some(Instruction::Store(KafkaSnapshot { file_name, content })) => {
                 let no_snapshot = || TakeoverError(format!("a controller sent {file_name:?}, which is no snapshot"));
@@ -76,13 +79,13 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
             None if is_needed() => continue,
             Some(Instruction::Finish | Instruction::Join(..)) | None => break,
         };
-        attendance.change_report(|report| {
+        barrier_client.change_report(|report| {
             report.stage = stage;
             // A position in Raftsman's log stays, so that the same voter goes on deciding.
             report.position = stored.filter(|_| !report.has_raftsman_log).unwrap_or(report.position);
         });
     }
-    attendance.linger();
+    barrier_client.linger();
     directories.return_to_owners()?;
     let returned = kafka_log::read(&folder, SegmentEnd::MayBeTorn).ok().filter(|kafka| kafka.metadata_version() > 0);
     Ok(returned.map(|kafka| level::release(kafka.metadata_version())))
@@ -107,20 +110,20 @@ fn last_state(
 
 /// If no voter has metadata of Raftsman, a takeover was interrupted before it formed the cluster, and
 /// Kafka's own files are still the newest.
-fn chair(
+fn barrier_service(
     config: &ServerConfig,
     report: &Report,
     last: Option<LastState>,
     (kafka, owner): (&KafkaMetadata, Owner),
     may_upgrade: bool,
-) -> Result<Arc<Chair>, TakeoverError> {
+) -> Result<Arc<BarrierService>, TakeoverError> {
     let Some(LastState { image, voters, .. }) = last else {
         let (image, _) = node::import(config, report, kafka);
         let is_lost = owner == Owner::Raftsman;
         let obstacle =
             is_lost.then(|| "no voter has the cluster's metadata: put a controller's metadata log back".to_owned());
-        let meeting = Meeting::new(report.clone(), node::voters(config, kafka), &image, None, obstacle);
-        return Ok(Chair::new(meeting, image, None));
+        let barrier = Barrier::new(report.clone(), node::voters(config, kafka), &image, None, obstacle);
+        return Ok(BarrierService::new(barrier, image, None));
     };
     let has_static_voters = config.settings.is_given(setting::CONTROLLER_QUORUM_VOTERS);
     // Kafka's image has its voters in a file that we never see.
@@ -133,14 +136,14 @@ fn chair(
         directory_id: voter.directory_id,
         endpoints: vec![(config.listeners.of_controllers.clone(), voter.host.clone(), voter.port)],
     });
-    let now = WallTime(SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64));
+    let now = WallTime::from(SystemTime::now());
     let exported = export(&image, ExportOptions { voters: &in_log.collect::<Vec<_>>(), may_upgrade, now });
     let exported =
         exported.map_err(|error| TakeoverError(format!("the metadata does not fit Kafka's records: {error}")))?;
     exported.findings.losses.iter().for_each(|loss| tracing::warn!("takeover: {loss}"));
     let voters = voters.iter().map(|voter| voter.node_id).collect();
-    Ok(Chair::new(
-        Meeting::new(report.clone(), voters, &image, None, exported.findings.refusal()),
+    Ok(BarrierService::new(
+        Barrier::new(report.clone(), voters, &image, None, exported.findings.refusal()),
         image,
         Some(exported),
     ))

@@ -1,5 +1,10 @@
 //! Derives the configurations of the broker and the controller from that of the node.
 
+mod consumer_groups;
+mod in_force;
+mod share_groups;
+mod streams_groups;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,15 +19,15 @@ use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use raftsman_settings::{Setting, Value, node};
 use raftsman_types::{BrokerId, DirectoryId};
 
-use crate::consumer_groups::consumer_groups;
+use self::consumer_groups::consumer_groups;
+pub(crate) use self::in_force::in_force;
+use self::share_groups::share_groups;
+use self::streams_groups::streams_groups;
 use crate::directories::Directories;
-use crate::in_force::in_force;
 use crate::logging;
 use crate::network::{Machine, controller_listener, network};
 use crate::node_security::NodeSecurity;
-use crate::share_groups::share_groups;
-use crate::streams_groups::streams_groups;
-use crate::users::{first_users, token_key};
+use crate::users::{initial_users, token_key};
 
 /// The folder of the metadata log in `metadata.log.dir`, named as in Kafka.
 pub(crate) const METADATA_DIRECTORY: &str = "__cluster_metadata-0";
@@ -144,7 +149,7 @@ pub(crate) fn controller_config(
                 node::CONTROLLER_QUOTA_WINDOW_NUM,
                 node::CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS,
             )?,
-            first_users: first_users(config)?,
+            initial_users: initial_users(config)?,
             tokens: TokenSettings {
                 key: token_key(settings),
                 max_lifetime_ms: settings.number(node::DELEGATION_TOKEN_MAX_LIFETIME_MS)?,
