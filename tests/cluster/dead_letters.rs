@@ -23,7 +23,7 @@ fn a_broker_that_dies_loses_no_dead_letters() {
                  errors.deadletterqueue.copy.record.enable=true";
     alter(&tools, "groups", "workers", group);
     assert_eq!(process(&tools, &["--max-messages", "2", "--reject"]), ["0", "1"]);
-    wait_until("the letters to wait", PATIENCE, || cluster.nodes[0].output().contains("dead letters have to wait"));
+    wait_until("the letters to wait", PATIENCE, || cluster.nodes[0].output().contains("dead-letter queue are delayed"));
 
     cluster.nodes[0].kill();
     cluster.nodes[0].start();

@@ -61,7 +61,7 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
     fail(failed);
     cluster.nodes[1].start();
     let path = failed.display().to_string();
-    cluster.nodes[1].wait_for_line(&["ERROR", "log.dirs", &path, "goes on without it", "started with it again"]);
+    cluster.nodes[1].wait_for_line(&["ERROR", "log.dirs", &path, "continues without it", "started with it again"]);
     let has_its_others = || {
         tools.describe("orders").is_ok_and(|all| {
             all.len() == PARTITIONS as usize
@@ -92,11 +92,11 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
 
     cluster.nodes[1].kill();
     put_back(failed);
-    let lost = cluster.nodes[1].lines_with(&["goes on without it"]).len();
+    let lost = cluster.nodes[1].lines_with(&["continues without it"]).len();
     cluster.nodes[1].start();
     tools.wait_until_in_sync("orders", 3);
     assert_eq!(replicas(failed, "orders"), missing, "they are what they were, and where");
-    assert_eq!(cluster.nodes[1].lines_with(&["goes on without it"]).len(), lost);
+    assert_eq!(cluster.nodes[1].lines_with(&["continues without it"]).len(), lost);
     wait_until("all to be well", PATIENCE, || output(&cluster, &["health"]).lines().last() == Some("OK"));
     load.wait_for_acks(100, PATIENCE);
     load.stop_and_check();

@@ -32,7 +32,7 @@ fn a_single_node_of_three_logs_what_it_waits_for_and_clients_retry() {
     };
     let (first, third) = (controller_of(&cluster.nodes[0]), controller_of(&cluster.nodes[2]));
     cluster.nodes[1].start();
-    let waits = ["waits for 2 of the 3", "controller.quorum.voters", first.as_str(), third.as_str()];
+    let waits = ["waiting for 2 of the 3", "controller.quorum.voters", first.as_str(), third.as_str()];
     cluster.nodes[1].wait_for_line(&waits);
 
     // The client gets an error that makes it retry, not one that says that the topic does not
@@ -74,7 +74,7 @@ fn start_apart(order: [usize; 3]) {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::default());
     let tools = cluster.tools();
     cluster.nodes[first].start();
-    cluster.nodes[first].wait_for_line(&["waits for 2 of the 3"]);
+    cluster.nodes[first].wait_for_line(&["waiting for 2 of the 3"]);
     cluster.nodes[second].start();
     tools.create_topic("orders", 2, 2);
     let load = cluster.load("orders", 2);

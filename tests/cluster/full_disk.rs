@@ -143,7 +143,7 @@ fn the_oldest_deleted_topic_makes_room_before_a_record_is_refused() {
     assert_eq!(cluster.node(1).lines_with(&["the disk is full"]), Vec::<String>::new());
     wait_until("the loss is known", PATIENCE, || deleted(&tools).contains("gone in"));
     let refused = tools.run("topics", &["undelete", "first"]).expect_err("its files are gone");
-    assert!(refused.contains("when a disk needs the room"), "{refused}");
+    assert!(refused.contains("when disk space runs low"), "{refused}");
     tools.run("topics", &["undelete", "second"]).expect("the newer one is kept");
     check(&tools, "second", 20);
 }

@@ -75,7 +75,7 @@ fn a_second_node_with_the_id_of_a_running_one_ends_and_the_first_is_not_affected
         let line = last_line(&twin.start_in_vain());
         // The message comes from the broker or from the controller, whichever gives up first.
         assert!(line.contains(&format!("node.id {id}")) || line.contains(&format!("node.id={id}")), "{line}");
-        says(&line, &["a node.id of its own"]);
+        says(&line, &["a unique node.id"]);
         // An election changes the reason, which is then logged again.
         assert!(twin.lines_with(&["cannot join"]).len() < 20, "{}", twin.output());
     }

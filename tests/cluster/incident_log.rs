@@ -21,7 +21,7 @@ fn the_logs_tell_the_story_of_a_killed_active_controller_in_few_lines() {
         wait_until(&format!("a line with {words:?}"), PATIENCE, found);
     };
     said(&[&format!("broker {victim} is fenced, because "), "New leader: ", "Smaller ISR: 30 partitions (orders-0"]);
-    said(&[&format!("broker {victim} has started again; it had not stopped cleanly")]);
+    said(&[&format!("broker {victim} has restarted after an unclean shutdown")]);
     said(&["preferred replicas take their leaderships back"]);
     let outputs: Vec<String> = cluster.nodes.iter().map(|node| node.output()).collect();
     let story: Vec<&str> =

@@ -17,7 +17,7 @@ const FILES: &[(&str, &str, &[&str])] = &[
     ("a listener without a name", "listeners=127.0.0.1:9092", &["PLAINTEXT://127.0.0.1:9092"]),
     ("the port of another node", "listeners=PLAINTEXT://{node}", &["in use", "change the port"]),
     ("a copied file", "node.id=4\ncontroller.quorum.voters=1@a:9093,2@b:9093", &["node.id 4", "in the list"]),
-    ("a path of Windows", "log.dirs=C:\\kafka\\data", &["log.dirs", "/var/lib/raftsman"]),
+    ("a Windows path", "log.dirs=C:\\kafka\\data", &["log.dirs", "/var/lib/raftsman"]),
     (
         "a folder that cannot be written",
         "listeners=PLAINTEXT://{closed},CONTROLLER://{free}\nlog.dirs={file}/data",
@@ -61,7 +61,7 @@ const COMMANDS: &[(&str, &str, &[&str])] = &[
     (
         "old records without --from-beginning",
         "kafka-console-consumer --bootstrap-server {node} --topic orders --timeout-ms 500",
-        &["with --from-beginning"],
+        &["use --from-beginning"],
     ),
     (
         "a group reads for the first time",

@@ -226,7 +226,7 @@ fn a_tiered_topic_comes_back_and_its_objects_go_once_it_cannot() {
     assert!(has_files(bucket.path()));
     tools.delete_topic("old");
     wait_until("the bucket is empty", PATIENCE, || !has_files(bucket.path()));
-    cluster.node(1).wait_for_line(&["removed a deleted topic from the bucket"]);
+    cluster.node(1).wait_for_line(&["removed a deleted topic from object storage"]);
 }
 
 fn has_files(path: &Path) -> bool {

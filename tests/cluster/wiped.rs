@@ -115,7 +115,7 @@ fn two_of_three_controllers_without_data_form_no_cluster_until_one_is_restored()
         node.start();
     }
     for index in 0..2 {
-        cluster.nodes[index].wait_for_line(&["waits to join cluster", "node 3 at", "backup"]);
+        cluster.nodes[index].wait_for_line(&["waiting to join cluster", "node 3 at", "backup"]);
     }
     cluster.nodes[2].wait_for_line(&["no active controller", "node 1 at", "has lost its metadata log", "node 2 at"]);
     assert_eq!(formations(&cluster), formed_before);
@@ -147,7 +147,7 @@ fn lost_metadata_logs_are_not_replaced_by_an_empty_one() {
         node.start();
     }
     for node in &cluster.nodes[..2] {
-        node.wait_for_line(&["metadata log", "is empty", "orders-", "node 3 at", "No cluster is formed anew"]);
+        node.wait_for_line(&["metadata log", "is empty", "orders-", "node 3 at", "A new cluster is never formed"]);
         assert!(node.data().join("orders-0").is_dir(), "the data is there");
     }
     cluster.nodes[2].start();

@@ -13,7 +13,7 @@ use crate::cluster::wire::{answer, connect, frame};
 /// lost.
 const SESSION: Duration = Duration::from_secs(6);
 const PARTITIONS: i32 = 3;
-const NO_CONTACT: &[&str] = &["no controller has answered within a session"];
+const NO_CONTACT: &[&str] = &["no controller has responded within the session timeout"];
 
 /// Starts three brokers, and a controller on its own node.
 fn start_apart() -> ProcessCluster {

@@ -45,7 +45,7 @@ pub fn opens_whole(archive: &Path, content: Content) {
     load.stop_and_check();
     for node in &mut cluster.nodes {
         assert!(node.stop(PATIENCE).is_some_and(|status| status.success()), "a clean stop");
-        for trouble in ["is renamed", "damaged", " ERROR "] {
+        for trouble in ["is renamed", "damaged", "corrupt", " ERROR "] {
             assert!(!node.output().contains(trouble), "{}", node.output());
         }
     }

@@ -23,8 +23,8 @@ fn no_secret_is_logged() {
     let carol = format!("SCRAM-SHA-256=[name=carol,salt=c2FsdA==,stored_key={key},server_key={key},iterations=4096]");
     for node in &mut cluster.nodes {
         node.set_environment("RUST_LOG", "trace");
-        let first_users = format!("{},{carol}", node.setting("initial.scram.users").expect("there are first users"));
-        node.set("initial.scram.users", &first_users);
+        let initial_users = format!("{},{carol}", node.setting("initial.scram.users").expect("there are first users"));
+        node.set("initial.scram.users", &initial_users);
     }
     cluster.start_nodes();
 
@@ -37,7 +37,7 @@ fn no_secret_is_logged() {
                 ["--alter", "--entity-type", entity[0], "--entity-name", entity[1], "--add-config", &setting];
             // A controller that logs everything can be silent for so long that a broker gives a request up.
             let is_changed = || match Tools::at(&access).run("kafka-configs", &arguments) {
-                Err(error) if error.contains("the active controller did not answer") => false,
+                Err(error) if error.contains("the active controller did not respond") => false,
                 outcome => outcome.map(|_| true).expect("the administrator may change settings"),
             };
             wait_until("the controller answers", PATIENCE, is_changed);

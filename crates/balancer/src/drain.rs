@@ -1,4 +1,4 @@
-//! Empties the brokers that leave.
+//! Drains the brokers that are being decommissioned.
 
 use std::cmp::Reverse;
 

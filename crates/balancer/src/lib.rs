@@ -5,7 +5,7 @@
 //! # Rules
 //!
 //! - A partition keeps its number of replicas, and never ends up in fewer racks than before.
-//! - Brokers that leave are emptied. Brokers that are away or cordoned get nothing.
+//! - Decommissioned brokers are drained. Brokers that are down or cordoned get nothing.
 //! - Apart from that, a replica moves only if the gain in evenness exceeds the cost. The cost grows
 //!   with the replica's size, so the load ends up nearly even, not exactly.
 //! - Whether a move is worth it depends only on where the replicas are. A plan ends when no such

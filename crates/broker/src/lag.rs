@@ -1,4 +1,4 @@
-//! How far consumers are behind.
+//! Consumer lag.
 
 use raftsman_protocol::Str;
 use raftsman_replica::ConsumerLag;

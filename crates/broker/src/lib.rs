@@ -2,7 +2,7 @@
 //! follows the cluster's metadata.
 //!
 //! The crate owns sockets, threads and files, and drives the pure state machines of `replication`
-//! and `coordinator`. Reading order: [`broker`] (start and stop), [`api`] (requests and answers),
+//! and `coordinator`. Reading order: [`broker`] (start and stop), [`api`] (requests and responses),
 //! [`cluster`] (registration, metadata and the controller).
 
 pub mod api;

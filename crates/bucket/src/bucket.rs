@@ -75,7 +75,7 @@ impl ObjectBucket {
             .thread_name("bucket")
             .enable_all()
             .build()
-            .map_err(|error| InvalidBucket(format!("the operating system refuses the bucket's threads: {error}")))?;
+            .map_err(|error| InvalidBucket(format!("cannot start the threads for object storage: {error}")))?;
         Ok(ObjectBucket {
             url: config.url.clone(),
             store,
@@ -132,7 +132,7 @@ impl ObjectBucket {
         let reason = match outcome.await {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(error)) => shown(&error, &self.secrets),
-            Err(_) => format!("no answer within {} s", deadline.as_secs()),
+            Err(_) => format!("no response within {} s", deadline.as_secs()),
         };
         Err(BucketError::Failed(format!("{verb} {}/{key} failed: {reason}", self.url)))
     }
@@ -183,7 +183,7 @@ impl Bucket for ObjectBucket {
             match self.run(("reading", key), deadline_for(wanted.unwrap_or(LARGE_OBJECT_BYTES)), get).await? {
                 None => Err(BucketError::NotFound(key.to_owned())),
                 Some(bytes) if wanted.is_some_and(|wanted| wanted != bytes.len() as u64) => {
-                    Err(BucketError::Damaged { key: key.to_owned(), reason: "it is cut off".to_owned() })
+                    Err(BucketError::Damaged { key: key.to_owned(), reason: "it is truncated".to_owned() })
                 }
                 Some(bytes) => Ok(bytes),
             }

@@ -75,7 +75,8 @@ impl BucketConfig {
         let settings = Settings(settings);
         if settings.flag(node::RSM_ENCRYPTION_ENABLED) == Some(true) {
             return Err(InvalidBucket(format!(
-                "{}=true promises encryption that this version does not do: let the store encrypt, and remove the setting",
+                "{}=true requires client-side encryption, which is not supported: use server-side encryption, and \
+                 remove the setting",
                 node::RSM_ENCRYPTION_ENABLED
             )));
         }
@@ -141,7 +142,7 @@ impl BucketConfig {
         match (self.credentials.as_deref(), has_key) {
             (Some("static"), _) | (None, true) => Ok(Credentials::Static),
             (Some(other), true) => Err(InvalidBucket(format!(
-                "{setting}={other} would not use the key that the settings have: remove the key, or choose static"
+                "{setting}={other} would ignore the configured key: remove the key, or choose static"
             ))),
             (Some("environment"), _) => Ok(Credentials::Environment),
             (Some("web-identity"), _) => Ok(Credentials::WebIdentity),

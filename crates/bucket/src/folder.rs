@@ -1,5 +1,5 @@
-//! A folder as a bucket. While its disk is not mounted, objects must not count as missing, and new
-//! ones must not go to the local disk.
+//! A directory as a bucket. While its disk is not mounted, objects must not be reported as missing,
+//! and new ones must not go to the local disk.
 
 use std::error::Error;
 use std::os::unix::fs::MetadataExt;
@@ -60,7 +60,7 @@ impl Folder {
                 self.store_inode(inode);
             } else if previous.is_some() {
                 return Err(
-                    "an empty folder has replaced the bucket; to use it as the bucket, create any file in it".into()
+                    "an empty directory has replaced the bucket; to use it as the bucket, create any file in it".into(),
                 );
             }
         }

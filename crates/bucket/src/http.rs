@@ -40,7 +40,10 @@ impl Connector {
                 |_| InvalidBucket(format!("{} must be a URL, as in http://proxy:3128", node::REMOTE_STORAGE_PROXY));
             builder = builder.proxy(Proxy::all(url).map_err(malformed)?.no_proxy(NoProxy::from_string(NEVER_BY_PROXY)));
         }
-        builder.build().map(Connector).map_err(|error| InvalidBucket(format!("no HTTP client for the bucket: {error}")))
+        builder
+            .build()
+            .map(Connector)
+            .map_err(|error| InvalidBucket(format!("cannot create the HTTP client for object storage: {error}")))
     }
 }
 
@@ -62,8 +65,8 @@ fn tls(config: &BucketConfig) -> Result<ClientConfig, InvalidBucket> {
     roots.add_parsable_certificates(certificates);
     if roots.is_empty() && !config.endpoint.as_ref().is_some_and(|endpoint| endpoint.starts_with("http://")) {
         return Err(InvalidBucket(format!(
-            "there are no authorities to check the store's certificate against: install the system's (ca-certificates), or \
-             name a PEM file with certificates in {setting}"
+            "there are no CA certificates to verify the object store's certificate against: install the system's \
+             (ca-certificates), or name a PEM file with certificates in {setting}"
         )));
     }
     #[allow(deprecated, reason = "ring has no post-quantum algorithms, and is what the listeners use")]

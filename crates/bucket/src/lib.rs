@@ -1,7 +1,8 @@
-//! Object stores as buckets for tiered storage and backups: S3, GCS, Azure, or a folder.
+//! Object stores as buckets for tiered storage and backups: S3, GCS, Azure, or a directory.
 //!
-//! Credentials and proxies come only from where the settings say. Left to itself, the library asks
-//! the cloud's metadata service whenever a key is missing, so `clouds` never leaves it the choice.
+//! Credentials and proxies come only from where the settings say. By default, the library queries
+//! the cloud's metadata service whenever a key is missing, so `clouds` always selects the
+//! credential provider.
 //!
 //! Reading order: `config` (the settings), `clouds` (a store from them), `bucket` (its requests),
 //! then `transport` and `folder` (how an outage is told from a missing object).

@@ -120,5 +120,5 @@ fn failed(error: reqwest::Error) -> HttpError {
 }
 
 fn stalled(limit: Duration) -> HttpError {
-    HttpError::new_boxed(HttpErrorKind::Timeout, format!("no answer within {} s", limit.as_secs()).into())
+    HttpError::new_boxed(HttpErrorKind::Timeout, format!("no response within {} s", limit.as_secs()).into())
 }

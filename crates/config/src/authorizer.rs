@@ -34,7 +34,7 @@ pub(super) fn derive(
     };
     if authorizer.only_logs {
         let key = node::AUTHORIZER_LOG_ONLY;
-        warnings.push(Warning::Assumed(format!("{key}=true: nothing is refused, and everybody may do everything")));
+        warnings.push(Warning::Assumed(format!("{key}=true: ACLs are not enforced, and all operations are allowed")));
     }
     Ok(Some(authorizer))
 }
@@ -54,20 +54,20 @@ pub fn with_own_users(
             authorizer.own_users.insert(user.clone());
         } else if authorizer.super_users.contains(user) {
             tracing::warn!(
-                "{principal} is in super.users, so everybody who reaches listener {listener}, or another one without \
-                 a login, may do everything"
+                "{principal} is in super.users, so any client that reaches listener {listener}, or another one \
+                 without authentication, has all permissions"
             );
         } else if authorizer.allows_if_no_acl {
             authorizer.has_anonymous_nodes = true;
             tracing::warn!(
-                "nodes do not log in on listener {listener}, so everybody who reaches it may act as a node, and so get \
-                 past all ACLs: give it SASL or client certificates (docs/security.md)"
+                "nodes do not authenticate on listener {listener}, so any client that reaches it may act as a node, \
+                 and so bypass all ACLs: give it SASL or client certificates (docs/security.md)"
             );
         } else if !authorizer.only_logs {
             return Err(ConfigError::Contradiction(format!(
-                "nodes do not log in on listener {listener}, so the authorizer would refuse them as {principal}: give \
-                 it SASL or client certificates in listener.security.protocol.map (docs/security.md), or, if only \
-                 nodes can reach the listeners without a login, add {principal} to super.users"
+                "nodes do not authenticate on listener {listener}, so the authorizer would deny them as {principal}: \
+                 give it SASL or client certificates in listener.security.protocol.map (docs/security.md), or, if \
+                 only nodes can reach the listeners without authentication, add {principal} to super.users"
             )));
         }
     }
@@ -102,7 +102,7 @@ fn refuse_without_class(settings: &Settings) -> Result<(), ConfigError> {
     ];
     let Some((key, _)) = promises.iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
     let why = format!(
-        "{key} has no effect without it, and everybody could do everything; set it to {STANDARD}, or remove {key}"
+        "{key} has no effect without it, and all operations would be allowed; set it to {STANDARD}, or remove {key}"
     );
     Err(ConfigError::Missing { key: node::AUTHORIZER_CLASS_NAME.name(), why })
 }

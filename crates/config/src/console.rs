@@ -46,8 +46,8 @@ impl ConsoleConfig {
         let may_write = settings.get(node::CONSOLE_WRITE_ENABLE).unwrap_or(needs_login && enforces_acls);
         if !is_loopback(&host) && needs_login && !is_https(settings, listeners, CONSOLE) {
             warnings.push(Warning::Assumed(format!(
-                "console.listener is open to other machines without TLS, so passwords can be read on the way to {}: set \
-                 listener.name.console.ssl.keystore.location, or put a proxy with TLS in front of it",
+                "console.listener is reachable from other hosts without TLS, so passwords are sent in plaintext to \
+                 {}: set listener.name.console.ssl.keystore.location, or put a proxy with TLS in front of it",
                 join_host_port(&host, port)
             )));
         } else if !is_loopback(&host) && !needs_login {
@@ -59,8 +59,8 @@ impl ConsoleConfig {
                 false => ("read", ""),
             };
             warnings.push(Warning::Assumed(format!(
-                "console.listener is open to other machines: everybody who reaches {} may {what} {} without a \
-                 login{more}",
+                "console.listener is reachable from other hosts: everybody who reaches {} may {what} {} without \
+                 authentication{more}",
                 join_host_port(&host, port),
                 topics_of_anonymous(authorizer)
             )));

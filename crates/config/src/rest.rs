@@ -75,12 +75,13 @@ impl RestListener {
         if !is_loopback(&host) && needs_login && !is_https(settings, listeners, name) {
             let store = node::SSL_KEYSTORE_LOCATION.of_listener(name);
             warnings.push(Warning::Assumed(format!(
-                "{key} is open to other machines without TLS, so passwords can be read on the way to {address}: set \
-                 {store}, or put a proxy with TLS in front of it"
+                "{key} is reachable from other hosts without TLS, so passwords are sent in plaintext to {address}: \
+                 set {store}, or put a proxy with TLS in front of it"
             )));
         } else if is_closed && !needs_login {
             warnings.push(Warning::Assumed(format!(
-                "{key} needs no login, although the brokers do: everybody who reaches {address} is User:ANONYMOUS"
+                "{key} does not require authentication, although the brokers do: everybody who reaches {address} is \
+                 User:ANONYMOUS"
             )));
         }
         Ok(Some(RestListener { host, port, needs_login }))

@@ -184,7 +184,7 @@ fn node_id(settings: &Settings) -> Result<i32, ConfigError> {
         (true, _) => settings.number(node::NODE_ID),
         (false, true) => match settings.number(node::BROKER_ID)? {
             id if id >= 0 => Ok(id),
-            _ => Err(settings.refuse(node::BROKER_ID, "a whole number, 0 or more")),
+            _ => Err(settings.refuse(node::BROKER_ID, "an integer, 0 or more")),
         },
         (false, false) if names_controllers => Err(ConfigError::Missing {
             key: node::NODE_ID.name(),
@@ -216,8 +216,7 @@ fn local_path<T>(settings: &Settings, key: Setting<T>, path: &str) -> Result<Pat
     let has_drive = path.as_bytes().first().is_some_and(u8::is_ascii_alphabetic) && path[1..].starts_with(':');
     // In a properties file, a backslash and the next letter may have become a control character.
     if !cfg!(windows) && (has_drive || path.contains(char::is_control)) {
-        let allowed =
-            "a folder of this machine, as in /var/lib/raftsman, and not a path of Windows (WSL has C: at /mnt/c)";
+        let allowed = "a local directory, as in /var/lib/raftsman, and not a Windows path (WSL has C: at /mnt/c)";
         return Err(settings.refuse(key, allowed));
     }
     Ok(PathBuf::from(path))
@@ -227,7 +226,7 @@ fn check_sessions(settings: &Settings) -> Result<(), ConfigError> {
     let heartbeat: i64 = settings.number(node::BROKER_HEARTBEAT_INTERVAL_MS)?;
     let session: i64 = settings.number(node::BROKER_SESSION_TIMEOUT_MS)?;
     if heartbeat < 1 {
-        return Err(settings.refuse(node::BROKER_HEARTBEAT_INTERVAL_MS, "a whole number, 1 or more"));
+        return Err(settings.refuse(node::BROKER_HEARTBEAT_INTERVAL_MS, "an integer, 1 or more"));
     }
     // Kafka's rule for these two keys. It keeps one lost heartbeat from ending the session.
     if session < heartbeat * 2 {
@@ -237,7 +236,7 @@ fn check_sessions(settings: &Settings) -> Result<(), ConfigError> {
     Ok(())
 }
 
-/// An empty token ends the start, because it usually comes from a secret that is missing.
+/// An empty token fails startup, because it usually comes from a secret that is missing.
 fn metrics_token(settings: &Settings) -> Result<Option<BearerToken>, ConfigError> {
     let key = node::METRICS_BEARER_TOKEN;
     match settings.as_written(key.name()).map(str::trim) {

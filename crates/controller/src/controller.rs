@@ -126,7 +126,7 @@ impl Controller {
         let started = raft_thread.and_then(|thread| match readiness.recv() {
             Ok(Ok((quorum, states))) => Ok((thread, quorum, states)),
             Ok(Err(error)) => Err(error),
-            Err(_) => Err(StartError::Raft("Raft ended while it started".to_owned())),
+            Err(_) => Err(StartError::Raft("Raft stopped during startup".to_owned())),
         });
         let (raft_thread, quorum, states) = match started {
             Ok(started) => started,

@@ -1,9 +1,33 @@
 //! The cluster's controllers: they decide changes of the metadata, agree on them and send them to
 //! the brokers.
 //!
-//! `decide` says what has to change (shape A), `heartbeat` which brokers are alive and `actor` when
-//! requests are decided (shape B). These three are pure. `raft` stores the log and replicates it
-//! between controllers, `service` is the listener, and `controller` starts everything.
+//! `decide` says what has to change, `heartbeat` which brokers are alive and `actor` when requests
+//! are decided. These three are pure. `raft` stores the log and replicates it between controllers,
+//! `service` is the listener, and `controller` starts everything.
+//!
+//! # Rules for changes to `raft`
+//!
+//! - When the leader dies, every voter starts one election, because a candidate's own vote ends its
+//!   lease. Only the voter with the best log retries, with exponential backoff. If all retried, a
+//!   candidate with a shorter log and a higher id would keep overriding the best one. At a fixed
+//!   interval, each election would cancel the previous one while its votes are still being flushed.
+//! - Another member at the leader's address proves that the leader is dead, if this node was
+//!   connected to that leader before. A controller that restarts with an empty disk responds, but
+//!   as a new member.
+//! - Connections from other nodes run on Raft's thread. Decisions and Kafka clients run on other
+//!   threads, so that they never delay a vote.
+//! - A large AppendEntries request continues past its deadline, the heartbeat interval of 100 ms:
+//!   openraft's retry awaits the first attempt. The request must still arrive before the follower
+//!   starts an election. A topic with 10,000 partitions takes 1 MB at replication factor 3, so
+//!   links below 20 Mbit/s need a higher `controller.quorum.fetch.timeout.ms`.
+//! - openraft's clock is slowed down between distant controllers (`pace.rs`). Its timeouts are
+//!   fixed at startup, and an append that takes longer than a heartbeat interval is never
+//!   acknowledged.
+//! - Stored values stay below 4 KiB. A sled page holds up to 20 values, and pages over 128 KiB go
+//!   into separate files (`blobs/`) that are not flushed. A store with larger values is rewritten
+//!   when it is opened.
+//! - The log is purged only up to a snapshot that is on disk. openraft requests the purge while a
+//!   received snapshot is still being installed.
 
 pub mod actor;
 mod client_metadata;

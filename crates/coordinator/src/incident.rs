@@ -1,5 +1,5 @@
-//! What an operator should learn from the log. Machines report these facts, and the driver logs
-//! them once the records of their turn are written.
+//! Incidents for the operator's log. State machines report them, and the driver logs them once the
+//! records of the same event are written.
 
 use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
@@ -145,8 +145,8 @@ impl Display for Incident {
             Incident::Expelled { client, missed, timeout, .. } => {
                 let (what, limit) = match missed {
                     Missed::Heartbeat => ("sent no heartbeat", "session"),
-                    Missed::Revocation => ("did not give up partitions", "rebalance"),
-                    Missed::Join => ("did not join again", "rebalance"),
+                    Missed::Revocation => ("did not revoke partitions", "rebalance"),
+                    Missed::Join => ("did not rejoin", "rebalance"),
                     Missed::Sync => ("did not fetch its assignment", "rebalance"),
                 };
                 let ms = timeout.as_millis();
@@ -174,7 +174,7 @@ impl Display for Incident {
             ),
             Incident::TransactionFenced { client_id, host, .. } => write!(
                 f,
-                "the transaction of {name:?} is aborted: client {:?} at {host} has started again with this id",
+                "the transaction of {name:?} is aborted: client {:?} at {host} has restarted with this id",
                 client_id.as_str()
             ),
             Incident::TransactionTooLarge { partitions, limit, .. } => write!(
@@ -183,7 +183,7 @@ impl Display for Incident {
                  bytes; raise max.message.bytes of __transaction_state"
             ),
             Incident::TransactionalIdsExpired { ids } => {
-                write!(f, "{ids} transactional ids are forgotten: unused for transactional.id.expiration.ms")
+                write!(f, "{ids} transactional ids have expired: unused for transactional.id.expiration.ms")
             }
         }
     }
@@ -206,9 +206,9 @@ impl Display for RebalanceCause {
             RebalanceCause::Left(client) => write!(f, "{client} has left"),
             RebalanceCause::Changed(client, Some(reason)) => {
                 let reason: String = reason.chars().take(REASON_CHARS_MAX).collect();
-                write!(f, "{client} has joined again and says {reason:?}")
+                write!(f, "{client} has rejoined with the reason {reason:?}")
             }
-            RebalanceCause::Changed(client, None) => write!(f, "{client} has joined again or changed its subscription"),
+            RebalanceCause::Changed(client, None) => write!(f, "{client} has rejoined or changed its subscription"),
             RebalanceCause::TopicsChanged => write!(f, "its topics have changed"),
             RebalanceCause::TasksChanged => write!(f, "its topics or settings have changed, or a task is warmed up"),
         }

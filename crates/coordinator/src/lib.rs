@@ -3,8 +3,8 @@
 //! A coordinator keeps its records in an internal topic. Each name (of a group, or a transactional
 //! id) belongs to one partition of it, and the leader of that partition is the name's coordinator.
 //! [`runtime`] has what all coordinators share: a [`Shard`](runtime::Shard) decides in memory,
-//! appends records, and answers when everything that the answer depends on is committed. The rest
-//! is a [`Machine`](runtime::Machine):
+//! appends records, and responds when everything that the response depends on is committed. The
+//! rest is a [`Machine`](runtime::Machine):
 //!
 //! | machine | topic | coordinates |
 //! |---|---|---|
@@ -12,9 +12,22 @@
 //! | [`Transactions`](transactions::Transactions) | `__transaction_state` | producers with a `transactional.id` |
 //! | [`ShareState`](share_state::ShareState) | `__share_group_state` | what share groups have done with records |
 //!
-//! [`share_partition`] is no coordinator: the leader of a partition keeps it for each share group that reads the partition.
+//! [`share_partition`] is not a coordinator: the leader of a partition keeps it for each share
+//! group that reads the partition.
 //!
 //! Reading order: [`runtime::Machine`], [`runtime::Shard`], then [`groups`] or [`transactions`].
+//!
+//! # Rules for changes
+//!
+//! - Log I/O, timers and the delivery of responses belong in `crates/broker/src/coordinator`.
+//! - If the log rejects a record, the group's in-memory state is rebuilt from the stored state. If
+//!   the outcome is unknown, the whole shard is reloaded.
+//! - Records of an open transaction are pending until its marker is in the log.
+//! - A heartbeat or join costs the same in a group of any size. Groups keep totals over their
+//!   members, and inspect their topics only when one has changed or an assignment is due. Only an
+//!   assignment and the record of a classic group cost in proportion to the group.
+//! - A new coordinator implements [`runtime::Machine`] and is added to `tests/suite/laws`, whose
+//!   tests apply to all coordinators. `errands.rs` there is a small example.
 
 pub mod groups;
 mod incident;

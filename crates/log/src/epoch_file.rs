@@ -38,7 +38,7 @@ impl EpochFile {
         let malformed = |reason: &str| LogError::MalformedFile { path: self.path.clone(), reason: reason.to_owned() };
         // The file is not always synced. After a power cut the last number may have lost digits and
         // still be a number.
-        let whole = bytes.ends_with(b"\n").then_some(&bytes).ok_or_else(|| malformed("its last line has no end"));
+        let whole = bytes.ends_with(b"\n").then_some(&bytes).ok_or_else(|| malformed("its last line is incomplete"));
         let parsed = whole
             .and_then(|bytes| {
                 parse_checkpoint(&self.path, bytes, |words| match words {
@@ -49,7 +49,7 @@ impl EpochFile {
                 })
             })
             .and_then(|entries| {
-                EpochCache::from_entries(entries).ok_or_else(|| malformed("its epochs or offsets do not rise"))
+                EpochCache::from_entries(entries).ok_or_else(|| malformed("its epochs or offsets do not increase"))
             });
         match parsed {
             Ok(cache) => Ok(Some(cache)),

@@ -52,7 +52,7 @@ impl StorageError {
     /// that can neither be undone nor repeated.
     pub(crate) fn into_permanent(self) -> StorageError {
         let remedy = match () {
-            () if self.is_out_of_space() => "make room and restart the broker",
+            () if self.is_out_of_space() => "free disk space and restart the broker",
             () if self.is_out_of_files() => "raise the limit of open files and restart the broker",
             () => return self,
         };
@@ -98,8 +98,8 @@ pub enum LogError {
     /// Flushed data is damaged or missing. Nothing was truncated: restore the replica from another
     /// one, or move its directory away.
     #[error(
-        "{} is damaged at position {position} (offset {offset}), below its recovery point {recovery_point}: {reason}; \
-         the file was left as it is, restore this replica from another one",
+        "{} is corrupt at position {position} (offset {offset}), below its recovery point {recovery_point}: \
+         {reason}; the file was left as it is, restore this replica from another one",
         path.display()
     )]
     DamagedBelowRecoveryPoint {
@@ -131,7 +131,7 @@ pub enum LogError {
 fn remedy(path: &Path) -> &'static str {
     match path.file_name().and_then(|name| name.to_str()) {
         Some("recovery-point-offset-checkpoint") => {
-            "; remove it, and every log is checked from its first batch at the next start"
+            "; remove it, and every log is checked from its first batch at the next startup"
         }
         Some("log-start-offset-checkpoint") => {
             "; remove it, and logs begin where their first files do (deleted records may come back)"
@@ -140,7 +140,7 @@ fn remedy(path: &Path) -> &'static str {
             "; remove it, and high watermarks are determined again from the replicas"
         }
         Some("partition.metadata") => {
-            "; put it back, or remove it, and the replica counts as that of the topic which now has its name"
+            "; restore it, or remove it, and the replica is assigned to the topic which now has its name"
         }
         _ => "",
     }

@@ -1,7 +1,7 @@
 //! Access to `meta.properties`, which has two writers: the node, for the directory's identity, and
 //! the journal, for its mark.
 //!
-//! The mark is a suffix of the version. Kafka and releases without a journal refuse such a version,
+//! The mark is a suffix of the version. Kafka and releases without a journal reject such a version,
 //! so they cannot open a directory whose segments lack flushed records.
 
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Decodes a log's small files for inspection tools, damaged files included. Entries are returned
+//! Decodes a log's small files for inspection tools, corrupt files included. Entries are returned
 //! as stored: nothing is repaired, dropped or reordered, and only an entry that cannot be decoded
 //! at all is an error.
 

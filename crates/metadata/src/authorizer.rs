@@ -142,7 +142,7 @@ impl Authorizer {
     }
 
     /// Whether the audit log gets this caller's changes. It has nothing to say about anonymous
-    /// clients of an open cluster.
+    /// clients of an unsecured cluster.
     pub fn audits(&self, caller: &Caller) -> bool {
         caller.principal != Principal::Node && (self.is_configured() || caller.principal != Principal::anonymous())
     }

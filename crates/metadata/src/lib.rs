@@ -1,9 +1,9 @@
 //! The cluster's metadata: the records that change it, the image that results from replaying them,
 //! and the delta between two images.
 //!
-//! Shape A (replayed), pure. Controllers decide which records to write, and every node replays
-//! them. This crate is the only one that brokers and controllers share for it. `replay` never
-//! decides anything and never fails.
+//! The crate does no I/O. Controllers decide which records to write, and every node replays them.
+//! This crate is the only one that brokers and controllers share for it. `replay` never decides
+//! anything and never fails.
 
 mod acl;
 mod authorizer;

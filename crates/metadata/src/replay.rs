@@ -1,5 +1,5 @@
-//! Replays records on an image. This is the second half of shape A: it accepts every record, gives
-//! the same result on every node, and decides nothing.
+//! Replays records on an image. Replay accepts every record, gives the same result on every node,
+//! and decides nothing.
 //!
 //! A record for something that does not exist has no effect. A record that would break an invariant
 //! of the image (the leader is in the ISR, the ISR is part of the replicas, epochs never fall) is a

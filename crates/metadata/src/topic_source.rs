@@ -2,7 +2,7 @@
 //!
 //! Tools reach the controller in Kafka's protocol, so they say that in CreateTopics, with entries
 //! among the topic's settings whose names begin with `raftsman.source.`. Kafka and earlier releases
-//! refuse such a request as one with unknown settings, and never create an empty topic instead.
+//! reject such a request as one with unknown settings, and never create an empty topic instead.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;

@@ -30,7 +30,7 @@ impl HandshakeThreads {
         HandshakeThreads { runtime: Mutex::new(None), niceness: 0 }
     }
 
-    /// Strangers decide how much work these threads have, so they run at a lower priority.
+    /// Untrusted clients decide how much work these threads have, so they run at a lower priority.
     pub(crate) const fn for_listeners() -> HandshakeThreads {
         HandshakeThreads { runtime: Mutex::new(None), niceness: LISTENERS_NICENESS }
     }

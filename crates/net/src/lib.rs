@@ -2,7 +2,7 @@
 //!
 //! - In: a [`listener`] accepts connections and passes each to its protocol. Kafka's is served by
 //!   the [`NetworkThreads`], which apply the [`ListenerSecurity`], read frames, pass them to the
-//!   [`Dispatcher`] and send the answers in order.
+//!   [`Dispatcher`] and send the responses in order.
 //! - Out: [`connect`] returns a connection that has passed the target's [`Security`]. Kafka's
 //!   requests are sent through an [`Exchange`] or a [`PipelinedExchange`]; gRPC uses an
 //!   [`endpoint`], and HTTP an [`HttpClient`].

@@ -1,10 +1,11 @@
 //! Tells a slow HTTP/2 connection from a dead one: every byte that arrives is a sign of life.
 //!
-//! A ping and its answer wait behind all data that was sent before them, which takes seconds for a
-//! large record on a slow link. So pings only make an idle peer send something, and their own
-//! timeout is not used. The sender of such a record would hear nothing until its ping gets through,
-//! so the receiver sends it receipts meanwhile. A receipt comes from the peer's process, unlike
-//! TCP's acknowledgements, which the kernel of a frozen process or a proxy also sends.
+//! A ping and its acknowledgement wait behind all data that was sent before them, which takes
+//! seconds for a large record on a slow link. So pings only make an idle peer send something, and
+//! their own timeout is not used. The sender of such a record would hear nothing until its ping
+//! gets through, so the receiver sends it receipts meanwhile. A receipt comes from the peer's
+//! process, unlike TCP's acknowledgements, which the kernel of a frozen process or a proxy also
+//! sends.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;

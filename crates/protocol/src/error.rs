@@ -54,7 +54,7 @@ pub enum DecodeError {
     },
     /// The array elements would take many times the frame's size in memory, because they are empty
     /// or tiny.
-    #[error("a frame of {frame_bytes} bytes holds more tiny elements than any client has use for, up to byte {at}")]
+    #[error("a frame of {frame_bytes} bytes has too many elements for its size, at byte {at}")]
     TooDense {
         frame_bytes: usize,
         /// The start of the array that exceeded the limit.
@@ -66,7 +66,7 @@ pub enum DecodeError {
         message: &'static str,
         version: i16,
     },
-    #[error("{left} unexpected bytes behind the message, from byte {at}")]
+    #[error("{left} unexpected bytes after the message, from byte {at}")]
     TrailingBytes { left: usize, at: usize },
 }
 

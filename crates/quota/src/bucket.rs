@@ -1,5 +1,5 @@
-//! A token bucket that may go into debt (KIP-599). A large change passes at once, and later ones
-//! wait until it is paid for.
+//! A token bucket that may go into debt (KIP-599). A large change passes immediately, and later
+//! ones wait until it is paid for.
 
 use std::time::Duration;
 

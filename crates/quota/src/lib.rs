@@ -1,5 +1,5 @@
-//! Measures clients against their quotas, and says how long each has to pause. Pure: time comes in
-//! as `now`.
+//! Measures clients against their quotas, and computes throttle times. Pure: time comes in as
+//! `now`.
 //!
 //! [`Meters`] finds the [`Quota`] of a client: the limit that applies to it, and the meter that it
 //! shares with others. A connection keeps its quotas, so its requests lock only their own meters.

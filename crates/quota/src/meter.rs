@@ -1,7 +1,7 @@
 //! The usage of the clients that share a quota.
 //!
 //! Bytes and connections have to fit into both a sampled rate and a token bucket. The rate gives
-//! Kafka's pauses, but forgets an excess when its sample expires: four producers with large
+//! Kafka's throttle times, but forgets an excess when its sample expires: four producers with large
 //! requests would get a quarter more than their quota. The bucket keeps the excess as debt.
 
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! Under a default quota each new name gets a meter, and clients choose their ids freely. So the
 //! number of meters is limited. A meter that still matters is never dropped, because that would
-//! forgive its usage. Names that find no room share a meter instead.
+//! forgive its usage. Names beyond the limit share a meter instead.
 
 use core::net::IpAddr;
 use std::cmp::Reverse;

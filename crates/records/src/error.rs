@@ -6,7 +6,7 @@ use crate::compression::CompressionError;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BatchError {
     /// The batch is incomplete: a torn tail, or a response truncated at its size limit.
-    #[error("record batch needs {needed} bytes but only {available} are there")]
+    #[error("record batch needs {needed} bytes but only {available} are available")]
     Truncated {
         /// Size of the batch or its header.
         needed: usize,
@@ -46,7 +46,8 @@ pub enum BatchError {
     },
     /// A record of a compressed batch exceeds `max.decompressed.message.bytes`.
     #[error(
-        "record {index} of the batch at offset {base_offset} has {bytes} bytes unpacked, over the topic's limit of {limit}"
+        "record {index} of the batch at offset {base_offset} has {bytes} bytes after decompression, over the topic's \
+         limit of {limit}"
     )]
     RecordTooLarge {
         base_offset: i64,
@@ -162,7 +163,7 @@ pub struct RecordError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RecordFault {
     /// A compacted topic keeps the last record of each key, so every record needs a key.
-    #[error("a compacted topic takes no record without a key")]
+    #[error("a compacted topic does not accept a record without a key")]
     NoKey,
     /// The timestamp violates `message.timestamp.before.max.ms` or
     /// `message.timestamp.after.max.ms`.
@@ -186,7 +187,7 @@ impl std::fmt::Display for RecordErrors {
             return f.write_str("One or more records have been rejected due to invalid timestamp");
         }
         let one = if self.count == 1 { "record is" } else { "records are" };
-        write!(f, "{} {one} refused", self.count)?;
+        write!(f, "{} {one} rejected", self.count)?;
         match self.named.first() {
             Some(first) => write!(f, ", the first at position {}: {}", first.index, first.fault),
             None => Ok(()),

@@ -92,30 +92,30 @@ impl Incident {
                  the records that would continue them"
             ),
             Incident::RestartedAtRemoteEnd => format!(
-                "emptied the local logs of {partitions} to lead them: the bucket has committed records that they lack, as \
-                 after an unclean election"
+                "emptied the local logs of {partitions} to lead them: object storage has committed records that they \
+                 lack, as after an unclean election"
             ),
             Incident::RemoteChangeUnconfirmed(why) => {
-                format!("cannot record what the bucket has of {partitions} yet, trying again: {why}")
+                format!("cannot record the remote log of {partitions} yet, trying again: {why}")
             }
             Incident::RemoteGap => {
-                format!("neither the bucket nor the disk has some records of {partitions}: consumers skip them")
+                format!("neither object storage nor the disk has some records of {partitions}: consumers skip them")
             }
             Incident::RemoteReadFailed => {
-                format!("consumers have to wait: cannot read from the bucket for {partitions}")
+                format!("consumers have to wait: cannot read from object storage for {partitions}")
             }
-            Incident::CopyFailed => format!("cannot bring the bucket up to date, trying again later, for {partitions}"),
+            Incident::CopyFailed => format!("cannot update object storage, trying again later, for {partitions}"),
             Incident::NoBucket => format!(
-                "this broker has no bucket, so it neither reads nor expires the older records of {partitions}: set \
-                 remote.log.storage.system.enable and remote.storage.url on every broker"
+                "this broker has no object storage, so it neither reads nor expires the older records of \
+                 {partitions}: set remote.log.storage.system.enable and remote.storage.url on every broker"
             ),
             Incident::LeaderEpochBehindLog => format!(
                 "asking the controller for higher leader epochs of {partitions}: the logs are newer than the metadata, as \
                  after a restored backup"
             ),
             Incident::LeaderEpochFarBehindLog => format!(
-                "this broker neither leads nor follows {partitions} and waits for a new leader epoch: that of the log is \
-                 so far above the metadata's that the files are probably damaged"
+                "this broker neither leads nor follows {partitions} and waits for a new leader epoch: that of the \
+                 log is so far above the metadata's that the files are probably corrupt"
             ),
             Incident::EpochUsedTwice { follower } => format!(
                 "broker {follower} has to drop records of {partitions}: this leader has others under the same offsets and \
@@ -139,15 +139,15 @@ impl Incident {
 
 pub(crate) const UNKNOWN_TOPIC: &str =
     "the cluster has no topic with the id in their partition.metadata; remove them if their topics were deleted";
-pub(crate) const REPLICA_MISSING: &str = "this broker's replicas, or their log directory, are missing; mount the disk, check \
-    log.dirs and restart the broker; an unclean leader election gives up their records";
+pub(crate) const REPLICA_MISSING: &str = "this broker's replicas, or their log directory, are missing; mount the disk, check log.dirs and restart the \
+     broker; an unclean leader election discards their records";
 pub(crate) const REPLICA_UNCONFIRMED: &str = "no replica is known to be complete, but this broker has records; \
     kafka-leader-election --election-type unclean elects the first running replica that exists";
-const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is refused";
+const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is rejected";
 /// The cause of [`Incident::LeftIsr`] that needs no warning.
 pub(crate) const STOPS: &str = "it is stopping";
 /// The cause of [`Incident::LeftIsr`] if neither the leader nor the metadata knows a better one.
-pub(crate) const TAKEN_OUT: &str = "the controller took it out; the active controller's log says why";
+pub(crate) const TAKEN_OUT: &str = "the controller removed it; the active controller's log says why";
 
 struct IncidentCount {
     count: usize,
@@ -260,7 +260,7 @@ impl Incidents {
         let cause = match (is_closed, has_contact) {
             (false, _) => cause,
             (true, true) => "it closed the connection without notice, as a killed process does",
-            (true, false) => "it closed the connection, perhaps because this broker stood still or was cut off",
+            (true, false) => "it closed the connection, perhaps because this broker was stalled or unreachable",
         };
         tracing::warn!("lost the replication connection to broker {broker}: {cause}");
     }

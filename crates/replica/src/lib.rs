@@ -1,7 +1,7 @@
 //! The replicas of a broker: their logs, their roles as leader or follower, and the streams between
 //! brokers.
 //!
-//! This crate drives the state machines of `raftsman-replication`, which hold all rules. No folder
+//! This crate drives the state machines of `raftsman-replication`, which hold all rules. No module
 //! imports from one above it. From the top:
 //!
 //! - Work on all replicas: `startup` (opening and closing), `publish` (metadata becomes roles),
@@ -9,14 +9,26 @@
 //! - [`manager`]: the set of replicas, and what request handlers call. It keeps `bookkeeping` and
 //!   the `moves` between log directories.
 //! - `partition`: a replica behind its lock, and all that both holds replicas and is held by them:
-//!   its log directory, the two ends of replication, its records in the bucket (`remote`), and the
-//!   queues in `core`.
-//! - Types and state without replicas: `requests` (requests, answers and waiting), `contact`
-//!   (whether a controller answers), `disk`, `incidents` (log lines for operators), `throttle`,
+//!   its log directory, the two ends of replication, its records in object storage (`remote`), and
+//!   the queues in `core`.
+//! - Types and state without replicas: `requests` (requests, responses and waiting), `contact`
+//!   (whether a controller responds), `disk`, `incidents` (log lines for operators), `throttle`,
 //!   `settings`, `metrics`, `metered_bucket`, `wakes`.
 //!
-//! All of that is synchronous, except for `background::drivers`, `streams` and the work on the
-//! bucket. In a simulation [`sim`] replaces the first two, and hands out the last as futures.
+//! All of that is synchronous, except for `background::drivers`, `streams` and the work on object
+//! storage. In a simulation [`sim`] replaces the first two, and hands out the last as futures.
+//!
+//! # Rules for changes
+//!
+//! The rules of `raftsman-replication` apply here too.
+//!
+//! - The cost of a metadata change is proportional to what it affects. A setting reaches only the
+//!   replicas that it can change, and a change of another broker only the partitions shared with
+//!   that broker. Deleting replicas rewrites their log directory's checkpoint files once per
+//!   change.
+//! - The lock order is: a partition, then a stream or queue, then the partition's settings. Never
+//!   lock two partitions, except in a move between log directories, which locks the replica and
+//!   then its copy.
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 

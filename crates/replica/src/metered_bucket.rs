@@ -1,4 +1,4 @@
-//! The bucket as this broker uses it: within its quotas and limits, and counted.
+//! Object storage with this broker's quotas, concurrency limits and metrics.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -64,7 +64,7 @@ impl MeteredBucket {
         let is_up = self.failures_in_a_row.load(Ordering::Relaxed) < FAILURES_MAX;
         permit
             .filter(|_| is_up)
-            .ok_or_else(|| BucketError::Failed("the latest requests to the bucket failed".to_owned()))
+            .ok_or_else(|| BucketError::Failed("the latest requests to object storage failed".to_owned()))
     }
 
     /// Waits until earlier transfers are paid for, then counts this one.

@@ -2,7 +2,7 @@
 //!
 //! A thread that is woken for the first partition of a request finds only that one, and has to be
 //! woken again for the next. That costs more than the work itself. Woken at the end, it does one
-//! flush, sends one message, or gives one answer for all of them.
+//! flush, sends one message, or sends one response for all of them.
 
 use std::cell::RefCell;
 use std::marker::PhantomData;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftsman_types::MonotonicTime;
 
-/// The number of units in a byte. What accrues in a nanosecond is then a whole number of units at
+/// The number of units in a byte. What accrues in a nanosecond is then an integer number of units at
 /// any rate.
 const BYTE: i128 = 1_000_000_000;
 /// How long an unused quota is kept.

@@ -4,7 +4,7 @@
 //! If two logs have a record of the same epoch at the same offset, they agree on everything below
 //! it: an epoch has one leader, and a leader only appends. So the leader compares the *last epoch
 //! and the end* of the follower's log with its own log (KIP-279, KIP-595). The follower truncates
-//! its log and asks again until the answer is [`LogComparison::Agree`].
+//! its log and asks again until the response is [`LogComparison::Agree`].
 //!
 //! Metadata that is restored from a backup hands out epochs a second time. The driver detects that
 //! by the follower's last batch, and then passes the leader's log as if it lacked that epoch.

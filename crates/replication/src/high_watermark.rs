@@ -1,4 +1,4 @@
-//! How far a partition is committed.
+//! The high watermark: the offset up to which a partition is committed.
 
 use raftsman_types::Offset;
 

@@ -1,4 +1,4 @@
-//! Which replicas count as in sync while an ISR change is under way.
+//! Which replicas count as in sync while an ISR change is in progress.
 
 use raftsman_types::{BrokerId, MonotonicTime, PartitionEpoch};
 

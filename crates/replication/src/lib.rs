@@ -4,13 +4,26 @@
 //! Pure state machines: events go in, effects come out. [`Leader`] decides the high watermark, the
 //! ISR changes to propose, and what each follower may be sent. [`Follower`] decides where to
 //! truncate its log and what to append. The rules are those of KIP-966 (strict min ISR, maximal ISR
-//! while a change is under way), KIP-101, KIP-279 and KIP-320 (truncation by leader epoch, never to
-//! the high watermark) and KIP-903 (broker epochs). One rule is our own: with
-//! [`Durability::Flushed`] a record counts on a replica when it is on the replica's disk.
+//! while a change is in progress), KIP-101, KIP-279 and KIP-320 (truncation by leader epoch, never
+//! to the high watermark) and KIP-903 (broker epochs). One rule is our own: with
+//! [`Durability::Flushed`] a replica acknowledges a record only after fsync.
 //!
-//! Reading order: [`epochs`] (do two logs agree?), [`isr`] (which replicas count),
+//! Reading order: [`epochs`] (do two logs agree?), [`isr`] (which replicas are in sync),
 //! [`high_watermark`], then [`leader`] and [`follower`]. [`CatchUpQuota`] and [`Allowances`]
 //! throttle replicas that catch up (KIP-73), and [`CatchUpWindow`] keeps them from delaying others.
+//!
+//! # Rules for changes
+//!
+//! - If all of a follower's records are below the leader's log start offset, the logs cannot be
+//!   compared. The result is *out of range*, never *agree*. (Kafka keeps such records.)
+//! - Followers accept offset gaps under any `cleanup.policy`, because a log that was once compacted
+//!   keeps its gaps. Nothing is skipped, because each message of the stream names the offset that
+//!   it follows.
+//! - Two compacted logs may have different start offsets for a leader epoch. The leader has already
+//!   compared the logs for the first records of a subscription, so the follower checks only later
+//!   records against the preceding epoch.
+//! - The ISR in the metadata may lag behind the leader's. The leader's view takes precedence, for
+//!   example in deciding which replicas are throttled.
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 

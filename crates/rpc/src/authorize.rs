@@ -1,4 +1,5 @@
-//! What each gRPC method needs, and the check in front of every service.
+//! Authorization of gRPC calls: the permission that each method requires, and the check in front of
+//! every service.
 
 use std::convert::Infallible;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The messages of a gRPC call, in one direction, for as long as the caller has its right.
+//! A gRPC message stream that ends when the caller's permission is revoked.
 
 use std::pin::Pin;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Binds the listening sockets. This comes first at a start, so that a port in use is reported at
-//! once.
+//! Binds the listening sockets. This comes first at startup, so that a port in use is reported
+//! immediately.
 
 use std::io;
 

@@ -1,4 +1,5 @@
-//! Keeps a node's keys and trusted certificates current, and warns of certificates that will fail.
+//! Certificate rotation: reloads a node's keystores and truststores, and warns about certificates
+//! that will be rejected.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -119,7 +120,7 @@ impl Certificates {
         for used in &mut self.0 {
             match tls_settings(&config.settings, &config.listeners, &used.listener, altered) {
                 Ok(settings) => used.settings = settings,
-                Err(error) => tracing::error!("altered settings of TLS are not in force here: {error}"),
+                Err(error) => tracing::error!("cannot apply the dynamic TLS settings on this node: {error}"),
             }
         }
     }

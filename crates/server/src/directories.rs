@@ -17,7 +17,7 @@ use crate::wiring::METADATA_DIRECTORY;
 #[derive(Debug, thiserror::Error)]
 pub enum DirectoriesError {
     /// The directory cannot be created, read or written.
-    #[error("data directory {path}: {error}; check that this user may write there and that the disk has room", path = path.display())]
+    #[error("data directory {path}: {error}; check that this user may write there and that the disk has free space", path = path.display())]
     Unusable { path: PathBuf, error: DirectoryError },
     /// `meta.properties` is damaged.
     #[error(
@@ -58,8 +58,8 @@ pub enum DirectoriesError {
         configured: i32,
     },
     #[error(
-        "{one}/meta.properties says cluster.id={one_id} and {other}/meta.properties says cluster.id={other_id}: take out of \
-         log.dirs the one that does not belong to this node's cluster",
+        "{one}/meta.properties says cluster.id={one_id} and {other}/meta.properties says cluster.id={other_id}: \
+         remove from log.dirs the one that does not belong to this node's cluster",
         one = one.display(), other = other.display()
     )]
     TwoClusters { one: PathBuf, one_id: String, other: PathBuf, other_id: String },
@@ -141,7 +141,8 @@ impl Directories {
         for (path, error) in failures {
             tracing::error!(
                 directory = %path.display(),
-                "log.dirs: {error}; this node goes on without it, and its replicas stay offline until the node is started with it again"
+                "log.dirs: {error}; this node continues without it, and its replicas stay offline until the node is \
+                 started with it again"
             );
             directories.failed.push(path.to_owned());
         }

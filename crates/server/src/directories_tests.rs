@@ -225,7 +225,7 @@ fn a_dangling_metadata_link_and_a_replica_with_two_names_are_refused() {
     let prepare = || Directories::prepare(&paths, Some(&paths[0]), 7, counting());
     prepare().unwrap();
     fs::create_dir(paths[1].join("t-0")).unwrap();
-    for (name, words) in [("t-0", "are the same folder"), (METADATA_DIRECTORY, "mount or restore the target")] {
+    for (name, words) in [("t-0", "are the same directory"), (METADATA_DIRECTORY, "mount or restore the target")] {
         std::os::unix::fs::symlink(paths[1].join(name), paths[0].join(name)).unwrap();
         assert!(prepare().unwrap_err().to_string().contains(words), "{name}");
     }

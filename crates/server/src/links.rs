@@ -14,7 +14,7 @@ pub enum LinkError {
     #[error("the metadata log cannot be opened: {0}")]
     Metadata(DanglingLink),
     #[error(
-        "{} and {} are the same folder, so deleting one replica would delete both: remove the extra symbolic link",
+        "{} and {} are the same directory, so deleting one replica would delete both: remove the extra symbolic link",
         one.display(), other.display()
     )]
     SameReplica { one: PathBuf, other: PathBuf },

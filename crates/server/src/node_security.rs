@@ -1,4 +1,5 @@
-//! Makes what each listener of a node requires, and what the node shows to the listeners of others.
+//! Builds the TLS and SASL configuration of a node's listeners and of its connections to other
+//! nodes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -74,7 +75,7 @@ impl NodeSecurity {
             }
             // A controller connects to brokers only for that, and Kafka's need no settings for it.
             Err(error) if !config.roles.broker => {
-                tracing::warn!("the balancer cannot ask brokers for the sizes of replicas: {error}");
+                tracing::warn!("the balancer cannot request replica sizes from brokers: {error}");
             }
             Err(error) => return Err(error),
         }

@@ -53,5 +53,5 @@ fn an_authorizer_that_only_logs_is_warned_of() {
     let (config, warnings) = load(file, &[]).unwrap();
     let authorizer = NodeSecurity::load(&config).unwrap().authorizer;
     assert!(authorizer.is_configured() && !authorizer.is_enforcing());
-    assert!(warnings.iter().any(|warning| warning.to_string().contains("nothing is refused")), "{warnings:?}");
+    assert!(warnings.iter().any(|warning| warning.to_string().contains("ACLs are not enforced")), "{warnings:?}");
 }

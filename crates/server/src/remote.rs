@@ -1,4 +1,4 @@
-//! The broker's bucket, for tiered storage and backups.
+//! The broker's object storage, for tiered storage and backups.
 
 use std::sync::Arc;
 use std::time::Duration;

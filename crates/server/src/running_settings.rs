@@ -1,5 +1,5 @@
-//! Applies settings of the broker that are altered while it runs (KIP-226). Topic defaults and the rates of throttled
-//! replication are not among them: the replicas read those from the metadata themselves.
+//! Applies dynamic broker configuration (KIP-226). Topic defaults and the rates of throttled
+//! replication are not included: the replicas read those from the metadata themselves.
 
 use raftsman_broker::BrokerHandle;
 use raftsman_config::Settings;
@@ -57,7 +57,7 @@ async fn apply(broker: &BrokerHandle, settings: Settings) {
     let cleaner = cleaner.and_then(|cleaner| replicas.reconfigure_cleaner(cleaner).map_err(|error| error.to_string()));
     for (of, outcome) in [("connections", network), ("the log cleaner", cleaner)] {
         if let Err(error) = outcome {
-            tracing::error!("altered settings of {of} are not in force here: {error}");
+            tracing::error!("cannot apply the dynamic settings of {of} on this node: {error}");
         }
     }
 }

@@ -32,7 +32,7 @@ async fn check(address: &AdvertisedAddress) -> Option<String> {
     let cause = match tokio::time::timeout(CONNECT_TIMEOUT, connect(host, *port, &Security::Plaintext)).await {
         Ok(Ok(_)) => return None,
         Ok(Err(error)) => error.to_string(),
-        Err(_) => format!("no answer within {} s", CONNECT_TIMEOUT.as_secs()),
+        Err(_) => format!("no response within {} s", CONNECT_TIMEOUT.as_secs()),
     };
     Some(format!(
         "clients of listener {listener} are told to connect to {}, which this node itself cannot reach ({cause}): correct \

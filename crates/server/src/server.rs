@@ -35,7 +35,7 @@ pub enum StartError {
     #[error(transparent)]
     Broker(#[from] raftsman_broker::StartError),
     /// The node's thread cannot be started, or a socket's address cannot be read.
-    #[error("the operating system refuses a thread or a socket that the node needs: {0}")]
+    #[error("cannot create a thread or a socket: {0}")]
     System(#[from] std::io::Error),
 }
 
@@ -257,7 +257,9 @@ impl ServerHandle {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            tracing::error!("the node's supervisor thread has panicked: its logs may need recovery at the next start");
+            tracing::error!(
+                "the node's supervisor thread has panicked: its logs may need recovery at the next startup"
+            );
         }
     }
 }

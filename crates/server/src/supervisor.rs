@@ -99,7 +99,7 @@ impl Supervisor {
             && !broker.shutdown(controlled).await
         {
             tracing::warn!(
-                "the logs could not be closed cleanly: they will be recovered at the next start, which takes longer"
+                "the logs could not be closed cleanly: they will be recovered at the next startup, which takes longer"
             );
         }
         if let Some(controller) = controller.as_ref().filter(|_| controlled) {

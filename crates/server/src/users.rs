@@ -1,4 +1,4 @@
-//! A new cluster's first users, and the key of delegation tokens.
+//! A new cluster's initial users, and the key of delegation tokens.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
@@ -8,20 +8,20 @@ use std::sync::Arc;
 
 use raftsman_config::{ConfigError, ServerConfig, Settings};
 use raftsman_metadata::ScramUsers;
-use raftsman_sasl::{FirstUser, TokenKey};
+use raftsman_sasl::{InitialUser, TokenKey};
 use raftsman_settings::node;
 
 /// The file in `metadata.log.dir` with the users of `kafka-storage format --add-scram`.
-const FIRST_USERS_FILE: &str = "first-users";
+const INITIAL_USERS_FILE: &str = "first-users";
 
 /// Keeps users for the cluster's formation, in a file that only its owner can read. They replace
 /// those of an earlier call. Returns the file's path.
 ///
 /// # Errors
 /// The directory or the file cannot be written.
-pub fn store_first_users(metadata_log_dir: &Path, users: &[FirstUser]) -> io::Result<PathBuf> {
+pub fn store_initial_users(metadata_log_dir: &Path, users: &[InitialUser]) -> io::Result<PathBuf> {
     fs::create_dir_all(metadata_log_dir)?;
-    let path = metadata_log_dir.join(FIRST_USERS_FILE);
+    let path = metadata_log_dir.join(INITIAL_USERS_FILE);
     let temporary = path.with_extension("tmp");
     let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
     users.iter().try_for_each(|user| writeln!(file, "{}", user.to_text()))?;
@@ -32,12 +32,12 @@ pub fn store_first_users(metadata_log_dir: &Path, users: &[FirstUser]) -> io::Re
 }
 
 /// The users of that file, and those of `initial.scram.users`, which win.
-pub(crate) fn first_users(config: &ServerConfig) -> Result<ScramUsers, ConfigError> {
-    let (settings, path) = (&config.settings, config.metadata_log_dir.join(FIRST_USERS_FILE));
-    let parse = |text: &str| FirstUser::parse_all(text, &mut rand::rng());
+pub(crate) fn initial_users(config: &ServerConfig) -> Result<ScramUsers, ConfigError> {
+    let (settings, path) = (&config.settings, config.metadata_log_dir.join(INITIAL_USERS_FILE));
+    let parse = |text: &str| InitialUser::parse_all(text, &mut rand::rng());
     let unreadable = |why: String| {
         let remedy = "run `kafka-storage format --add-scram` again as this node's user, or delete the file";
-        ConfigError::Contradiction(format!("the first users in {} cannot be read: {why}; {remedy}", path.display()))
+        ConfigError::Contradiction(format!("the initial users in {} cannot be read: {why}; {remedy}", path.display()))
     };
     let stored = match fs::read_to_string(&path) {
         Ok(text) => parse(&text).map_err(unreadable)?,
@@ -67,14 +67,15 @@ mod tests {
     }
 
     #[test]
-    fn first_users_come_from_a_private_file_and_from_the_setting() {
+    fn initial_users_come_from_a_private_file_and_from_the_setting() {
         let home = tempfile::tempdir().unwrap();
         let text = "SCRAM-SHA-256=[name=ann,password=hunter2] SCRAM-SHA-256=[name=bob,password=hunter2]";
-        let path = store_first_users(home.path(), &FirstUser::parse_all(text, &mut rand::rng()).unwrap()).unwrap();
+        let path = store_initial_users(home.path(), &InitialUser::parse_all(text, &mut rand::rng()).unwrap()).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         assert!(!fs::read_to_string(&path).unwrap().contains("password"));
-        let with =
-            |users| first_users(&load(&[("log.dirs", home.path().to_str().unwrap()), ("initial.scram.users", users)]));
+        let with = |users| {
+            initial_users(&load(&[("log.dirs", home.path().to_str().unwrap()), ("initial.scram.users", users)]))
+        };
         let users = with("SCRAM-SHA-256=[name=bob,password=b,iterations=5000]").unwrap();
         let found: Vec<_> = users.iter().map(|((name, _), credential)| (&**name, credential.iterations)).collect();
         assert_eq!(found, [("ann", 4096), ("bob", 5000)]);

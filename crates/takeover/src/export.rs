@@ -95,8 +95,8 @@ fn topics_in_bucket(image: &MetadataImage) -> Option<String> {
     let names = names.into_iter().collect::<Vec<_>>().join(", ");
     (!names.is_empty()).then(|| {
         format!(
-            "Kafka cannot read what the bucket has of {names}: start Raftsman, copy these topics to others that are not \
-             tiered, and delete them"
+            "Kafka cannot read the tiered records of {names}: start Raftsman, copy these topics to others that are \
+             not tiered, and delete them"
         )
     })
 }

@@ -1,5 +1,5 @@
-//! Takes a cluster over from Apache Kafka, and gives it back. Pure: the crate `server` has the files
-//! and the connections.
+//! Migrates a cluster from Apache Kafka in place, and rolls it back. The crate `server` does the
+//! I/O.
 //!
 //! The partitions' files are the same for both, so only the metadata is converted. [`kraft`] reads
 //! Kafka's metadata log and writes its snapshots. [`import`] turns Kafka's metadata into an image,

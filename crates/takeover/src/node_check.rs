@@ -58,9 +58,9 @@ pub fn check_node(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Findings {
 /// The refusal of a node without an authorizer in a cluster with ACLs.
 pub fn no_authorizer(node: BrokerId) -> String {
     format!(
-        "the cluster has ACLs, but node {node} has no authorizer, so it would be open: set \
-         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer, and authorizer.log.only=true if \
-         it is meant to be open"
+        "the cluster has ACLs, but node {node} has no authorizer, so they would not be enforced: set \
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer, and authorizer.log.only=true \
+         if that is intended"
     )
 }
 

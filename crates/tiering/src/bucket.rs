@@ -30,7 +30,7 @@ pub trait Bucket: Debug + Send + Sync + 'static {
 pub enum BucketError {
     #[error("the bucket has no object {0}")]
     NotFound(String),
-    #[error("the object {key} in the bucket is damaged: {reason}")]
+    #[error("the object {key} in the bucket is corrupt: {reason}")]
     Damaged { key: String, reason: String },
     /// The text says which request failed and why. It has no credentials.
     #[error("{0}")]

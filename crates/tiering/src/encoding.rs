@@ -12,7 +12,7 @@ pub(crate) fn encode(format: [u8; 4], message: &impl Message) -> Bytes {
 
 pub(crate) fn decode<M: Message + Default>(format: [u8; 4], bytes: &[u8]) -> Result<M, String> {
     let rest = bytes.strip_prefix(&format).ok_or("its format is unknown to this version")?;
-    let (crc, body) = rest.split_first_chunk().ok_or("it is cut off")?;
+    let (crc, body) = rest.split_first_chunk().ok_or("it is truncated")?;
     if u32::from_be_bytes(*crc) != crc32c(body) {
         return Err("its checksum does not match".to_owned());
     }

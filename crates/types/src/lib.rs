@@ -1,5 +1,5 @@
 //! The vocabulary of all other crates: ids, epochs, offsets, times, callers and Kafka's error
-//! codes.
+//! codes. It also has the shared utilities for backoff, log rate limits and lists in messages.
 //!
 //! The crate does no I/O and reads no clock. A type belongs here only if two crates use it.
 

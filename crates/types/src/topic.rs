@@ -40,7 +40,7 @@ pub enum InvalidTopicName {
     #[error("a topic name cannot be \".\" or \"..\"")]
     Dots,
     /// The name and the partition number must fit into the name of a directory.
-    #[error("topic name of {0} characters is too long: 249 is the most")]
+    #[error("topic name of {0} characters is too long: the maximum is 249")]
     TooLong(usize),
     #[error("topic name {0:?} has a character other than ASCII letters, digits, '.', '_' and '-'")]
     IllegalCharacter(String),

@@ -216,7 +216,7 @@ async fn slow_transfers_complete_and_stalled_ones_end() {
     let upload = bucket.put("slow", vec![vec![0; 500_000].into()]);
     let (upload, download, stalled) = tokio::join!(upload, bucket.get("slow", Some(0..2)), bucket.get("stalled", None));
     assert_eq!((upload, download), (Ok(()), Ok("xx".into())));
-    assert!(failure(stalled).contains("no answer within 20 s"));
+    assert!(failure(stalled).contains("no response within 20 s"));
 }
 
 #[tokio::test]
@@ -245,13 +245,13 @@ fn settings_that_leave_the_credentials_open_are_refused() {
         (".url=file://relative", "file:///PATH"),
         (".url=s3://b/../c", "s3://BUCKET/PREFIX"),
         (".url=s3://b rsm.config.storage.s3.bucket.name=c", "are both set and differ"),
-        (".url=file:///b rsm.config.encryption.enabled=true", "promises encryption"),
+        (".url=file:///b rsm.config.encryption.enabled=true", "requires client-side encryption"),
         (".url=s3://b .endpoint=minio:9000", "must be a URL"),
         (".url=s3://b .region=r", "there are no credentials"),
         (".url=s3://b .access.key.id=a .secret.key=b", "remote.storage.region is not set"),
         (".url=s3://b .region=r .credentials=static", "remote.storage.access.key.id is not set"),
         (".url=s3://b .region=r .access.key.id=a", "remote.storage.secret.key is not set"),
-        (".url=s3://b .region=r .credentials=environment .secret.key=b", "would not use the key"),
+        (".url=s3://b .region=r .credentials=environment .secret.key=b", "would ignore the configured key"),
         (".url=s3://b .region=r .credentials=environment", "AWS_ACCESS_KEY_ID is not set"),
         (".url=s3://b .region=r .credentials=web-identity", "AWS_WEB_IDENTITY_TOKEN_FILE is not set"),
         (".url=s3://b .region=r .credentials=container", "AWS_CONTAINER_CREDENTIALS_FULL_URI is not set"),

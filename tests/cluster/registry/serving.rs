@@ -35,7 +35,7 @@ fn the_topic_of_another_registry_is_served_and_then_closed_to_clients() {
     assert!(status == 500 && refusal.to_string().contains("--add-config cleanup.policy=compact"), "{refusal}");
     tools.run("kafka-configs", &["--alter", "--topic", "_schemas", "--add-config", "cleanup.policy=compact"]).unwrap();
     assert_eq!(registry.ask(1, "GET", "/schemas/ids/41", ""), (200, json!({ "schema": "\"int\"" })));
-    registry.cluster.node(1).wait_for_line(&["leaves out records of _schemas", "offset 1"]);
+    registry.cluster.node(1).wait_for_line(&["skips records of _schemas", "offset 1"]);
     assert_eq!(registry.register("new", "AVRO", "\"string\""), 42);
 
     assert!(write_to_schemas(&registry, key, "{}").is_err());

@@ -31,14 +31,14 @@ fn damaged_metadata_and_wrong_directories_are_named() {
     let node = cluster.node(1);
     let (code, report) = check(node);
     assert_eq!(code, Some(0), "{report}");
-    for words in ["topics: 1, partitions: 2", "log.durability is flushed", "Nothing stands in the way"] {
+    for words in ["topics: 1, partitions: 2", "log.durability is flushed", "No blockers"] {
         assert!(report.contains(words), "{report}");
     }
 
     let (snapshot, whole) = files(&metadata_folder(node)).pop_first().unwrap();
     let name = snapshot.to_str().unwrap();
     fs::write(&snapshot, &whole[..whole.len() - 9]).unwrap();
-    assert_refused(node, &[name, "cut off"]);
+    assert_refused(node, &[name, "truncated"]);
     fs::write(&snapshot, [&whole[..200], b"x", &whole[201..]].concat()).unwrap();
     assert_refused(node, &[name, "damaged"]);
     fs::write(&snapshot, whole).unwrap();

@@ -50,7 +50,7 @@ const LIBRDKAFKA: Refusals = Refusals {
 #[test]
 fn our_tools() {
     let refusals = Refusals {
-        login: "refuses the login",
+        login: "rejected the authentication",
         expired_certificate: "expired",
         foreign_certificate: "certificate",
         right: "TOPIC_AUTHORIZATION_FAILED",

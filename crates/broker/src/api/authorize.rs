@@ -1,4 +1,5 @@
-//! Checks the caller's rights. The line of each API in [`registry`](super::registry) states them.
+//! Authorizes requests. Each API's entry in [`registry`](super::registry) states the required
+//! permissions.
 
 use raftsman_metadata::{Authorizer, MetadataImage, ResourceType};
 pub use raftsman_metadata::{Operation, Resource};

@@ -1,14 +1,14 @@
-//! Lets the console ask brokers with the rights of its user. The HTTP proxy does the same, with a
-//! client id and a list of requests of its own.
+//! Impersonation: lets the console send requests with its user's permissions. The HTTP proxy does
+//! the same, with its own client id and list of allowed APIs.
 //!
 //! The console connects as a node, because it has neither its user's key nor, after the login, the
 //! password. Its client id names the user, and has its broker's incarnation id, which no client is
-//! told. Brokers believe it only with that id, from those who may act as a node, and for the
-//! requests that the console sends: clients often share the inter-broker listener. Handlers, logs
-//! and metrics see only [`CLIENT_ID`].
+//! told. Brokers trust the name only with that id, from principals that may act as a node, and for
+//! the requests that the console sends: clients often share the inter-broker listener. Handlers,
+//! logs and metrics see only [`CLIENT_ID`].
 //!
-//! A broker that does not log in has a client id that tells it from other anonymous clients, whose
-//! ACLs would hinder it.
+//! A broker that does not authenticate uses its client id to distinguish itself from other
+//! anonymous clients, whose ACLs would otherwise apply to it.
 
 use std::net::IpAddr;
 
@@ -118,10 +118,12 @@ pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Resul
     let is_proxy = caller.client_id.as_deref().is_some_and(|id| id.starts_with(PROXY_CLIENT_ID));
     let (client_id, requests) = if is_proxy { (PROXY_CLIENT_ID, PROXY_REQUESTS) } else { (CLIENT_ID, REQUESTS) };
     if !is_node() || state.metadata.load().brokers.values().all(|broker| broker.incarnation != incarnation) {
-        return Err(CloseReason::because("only a node's console or HTTP proxy may ask in another user's name"));
+        return Err(CloseReason::because(
+            "only a node's console or HTTP proxy may send requests on behalf of another user",
+        ));
     }
     if !requests.contains(&key) {
-        return Err(CloseReason::because(format!("{key} cannot be sent in another user's name")));
+        return Err(CloseReason::because(format!("{key} cannot be sent on behalf of another user")));
     }
     Ok(Caller { principal, address, client_id: Some(client_id.into()), ..caller })
 }

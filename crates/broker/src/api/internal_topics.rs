@@ -71,8 +71,8 @@ pub(crate) async fn complain_of_old_brokers(ctx: &Context) {
         let old = features::brokers_without(&ctx.state.metadata.load(), features::TRANSACTION_VERSION);
         let old: Vec<String> = old.iter().map(ToString::to_string).collect();
         tracing::warn!(
-            "transactions are not available: these brokers have a version from before them: {}; upgrade them, or remove those \
-             that are gone with kafka-cluster.sh unregister --id",
+            "transactions are not available: these brokers run a version without transaction support: {}; upgrade \
+             them, or remove those that are gone with kafka-cluster.sh unregister --id",
             old.join(", ")
         );
     }

@@ -1,7 +1,7 @@
 //! Waits until requests see metadata that this broker has already received.
 //!
-//! Replicas apply new metadata before requests see it, so for a moment they refuse what Metadata
-//! still shows. A refused client asks for metadata next. If that still contained a deleted topic,
+//! Replicas apply new metadata before requests see it, so for a moment they reject what Metadata
+//! still shows. A rejected client asks for metadata next. If that still contained a deleted topic,
 //! the client would not notice the deletion, continue at its old offsets after the topic is created
 //! again, and never see the records below them. If it named this broker as the leader, the client
 //! would come back; librdkafka would then not ask for metadata again for a second.
@@ -46,6 +46,6 @@ pub(crate) async fn await_metadata(ctx: &Context, outcomes: impl Iterator<Item =
     let Some(patience) = outcomes.filter_map(patience).max() else { return };
     let version = ctx.state.replicas.metadata_version();
     if !ctx.state.metadata.wait_for_version(version, patience).await {
-        tracing::debug!(version, "a client is refused by metadata that requests do not see yet");
+        tracing::debug!(version, "a request was denied by metadata that is not published yet");
     }
 }

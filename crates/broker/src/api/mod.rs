@@ -1,6 +1,6 @@
 //! Serves Kafka's requests: one file per API, and one line for each in [`registry`].
 //!
-//! A handler has no rules of its own. It checks the rights that the registry leaves to it,
+//! A handler has no rules of its own. It checks the permissions that the registry leaves to it,
 //! validates, delegates and responds. Kafka's errors go into the response; a handler returns `Err`
 //! only to end the connection.
 

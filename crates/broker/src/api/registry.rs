@@ -297,8 +297,8 @@ impl Call {
     }
 
     pub(super) fn respond<M: Message>(&self, key: ApiKey, response: &M) -> Result<Frame, CloseReason> {
-        contain("encoding an answer", || encode_response(key, self.version, self.correlation_id, response))?.map_err(
-            |e| CloseReason::because(format!("the {key} answer cannot be written in version {}: {e}", self.version)),
+        contain("encoding a response", || encode_response(key, self.version, self.correlation_id, response))?.map_err(
+            |e| CloseReason::because(format!("the {key} response cannot be encoded in version {}: {e}", self.version)),
         )
     }
 }
@@ -409,7 +409,7 @@ impl ConnectionDispatcher for ClientConnection {
         self.prepare(frame, caller, true)
     }
 
-    /// Without quotas. Otherwise a stranger could use up those of any client id and fill the table
+    /// Without quotas. Otherwise an unauthenticated client could use up those of any client id and fill the table
     /// of meters, and all logins would share the quota of `ANONYMOUS`.
     fn dispatch_before_login(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.prepare(frame, caller, false)

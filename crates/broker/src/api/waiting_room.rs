@@ -1,9 +1,9 @@
-//! Answers clients while this broker is not in its cluster yet. It may wait for a majority of
-//! controllers for hours, and a client that waits with it would not try other brokers. Answers from
-//! its own metadata would be wrong: they would show a cluster without topics.
+//! Handles requests before this broker has joined its cluster. The broker may wait for a majority
+//! of controllers for hours, and a client that waits with it would not try other brokers. Responses
+//! from its own metadata would be wrong: they would show a cluster without topics.
 //!
 //! Topics that are asked for by name get LEADER_NOT_AVAILABLE, after which every client retries.
-//! For all other requests, some client would treat any answer as final. So the connection is
+//! For all other requests, some client would treat any response as final. So the connection is
 //! closed, and clients try other brokers and come back.
 
 use raftsman_net::Dispatched;
@@ -19,7 +19,7 @@ use super::registry::Call;
 /// # Errors
 /// The connection ends.
 pub(super) fn refuse(key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseReason> {
-    let not_yet = || CloseReason::because("this broker is not in its cluster yet; its log says what it waits for");
+    let not_yet = || CloseReason::because("this broker has not joined its cluster yet; its log says what it waits for");
     if key != ApiKey::Metadata {
         return Err(not_yet());
     }

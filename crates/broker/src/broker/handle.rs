@@ -127,7 +127,7 @@ impl BrokerHandle {
         match tokio::task::spawn_blocking(move || parts.stop()).await {
             Ok(clean) => clean,
             Err(error) => {
-                tracing::error!("the broker did not stop in order: {error}");
+                tracing::error!("the broker did not shut down cleanly: {error}");
                 false
             }
         }
@@ -148,10 +148,10 @@ impl BrokerHandle {
         tokio::select! {
             _ = done => {}
             () = tokio::time::sleep(HANDOVER_TIMEOUT) => {
-                tracing::warn!("leaderships could not all be moved in time: stopping all the same");
+                tracing::warn!("controlled shutdown timed out before all leaderships were moved: shutting down anyway");
             }
             () = self.out_of_contact() => {
-                tracing::warn!("no controller to move leaderships away: stopping all the same");
+                tracing::warn!("no controller is available for a controlled shutdown: shutting down anyway");
             }
         }
     }
@@ -172,7 +172,7 @@ impl Drop for BrokerHandle {
         let Some(parts) = self.parts.take() else { return };
         // A runtime must not be dropped within another one, and this may be such a context.
         if std::thread::spawn(move || parts.stop()).join().is_err() {
-            tracing::error!("the broker did not stop in order");
+            tracing::error!("the broker did not shut down cleanly");
         }
     }
 }

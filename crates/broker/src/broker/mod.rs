@@ -33,7 +33,7 @@ pub enum StartError {
     #[error(transparent)]
     Replicas(#[from] OpenError),
     /// The system provided no thread, event queue or socket.
-    #[error("the system refuses what a broker needs: {0}")]
+    #[error("cannot allocate an operating system resource for the broker: {0}")]
     System(#[from] io::Error),
 }
 

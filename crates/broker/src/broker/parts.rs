@@ -31,7 +31,7 @@ impl Parts {
         // This ends the session and the metadata stream, and then the publisher.
         self.lifecycle.shutdown_timeout(LAST_TASKS);
         if self.publisher.join().is_err() {
-            tracing::error!("the thread that publishes metadata ended by a panic");
+            tracing::error!("the metadata publisher thread panicked");
         }
         self.state.share_states.shutdown();
         self.state.transactions.shutdown();

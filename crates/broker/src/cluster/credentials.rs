@@ -1,4 +1,4 @@
-//! Looks up users and delegation tokens for logins, at brokers and at controllers.
+//! Looks up users and delegation tokens for authentication, at brokers and at controllers.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Tells the controller what is gone of deleted topics: replicas from the disks, and folders from the
-//! bucket. A report that fails is made again, because its cause stays in the metadata.
+//! Reports to the controller which data of deleted topics has been removed, from disks and from
+//! object storage. A failed report is retried, because its cause stays in the metadata.
 
 use std::time::Duration;
 
@@ -42,6 +42,6 @@ async fn report(controller: &ControllerClient, request: ReportRemovalsRequest) {
     if request != ReportRemovalsRequest::default()
         && let Err(error) = controller.report_removals(request).await
     {
-        tracing::debug!("the controller was not told what is gone of deleted topics: {error}");
+        tracing::debug!("cannot report the removed replicas of deleted topics to the controller: {error}");
     }
 }

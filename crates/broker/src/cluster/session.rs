@@ -136,7 +136,7 @@ impl Session {
     async fn tell_registered(&self, epoch: BrokerEpoch) {
         let observer = self.observer.clone();
         if let Err(error) = tokio::task::spawn_blocking(move || observer.registered(epoch)).await {
-            tracing::error!("a part of this broker failed to take its new epoch: {error}");
+            tracing::error!("a component of this broker failed to apply the new broker epoch: {error}");
         }
     }
 
@@ -189,7 +189,7 @@ impl Session {
         let replies = match tokio::time::timeout(self.session_timeout, opening).await {
             Ok(Ok(response)) => response.into_inner(),
             Ok(Err(status)) => return StreamEnd::Broken(classify(address, &status)),
-            Err(_) => return StreamEnd::Broken(AttemptError::Unknown(format!("{address}: no answer in time"))),
+            Err(_) => return StreamEnd::Broken(AttemptError::Unknown(format!("{address}: the request timed out"))),
         };
         self.beat(address, stream, replies).await
     }
@@ -237,7 +237,7 @@ impl Session {
                 Ok(()) = wants_shutdown.changed() => {}
             }
             if last_reply.elapsed() > self.session_timeout {
-                return broken(address, "heartbeats are not answered");
+                return broken(address, "heartbeats get no response");
             }
             if let Err(end) = self.send_heartbeat(&mut stream, address) {
                 return end;
@@ -257,7 +257,7 @@ impl Session {
                 self.observer.deposed();
                 return Err(StreamEnd::RegisterAgain);
             }
-            code => return Err(broken(address, &format!("a heartbeat was answered with {code}"))),
+            code => return Err(broken(address, &format!("a heartbeat failed with {code}"))),
         }
         self.client.controllers().answered(address);
         self.client.controllers().has_committed(reply.metadata_version);

@@ -37,7 +37,10 @@ enum WatchError {
     Attempt(AttemptError),
     #[error("it sent metadata this broker cannot read: {0}")]
     Unreadable(#[from] ConvertError),
-    #[error("it lacks metadata that the active controller has; it may be cut off from the other controllers")]
+    #[error(
+        "it lacks metadata that the active controller has; a network partition may separate it from the other \
+         controllers"
+    )]
     Outdated,
     #[error("it skipped from version {have} to {got}")]
     Gap { have: u64, got: u64 },
@@ -80,7 +83,7 @@ impl MetadataWatch {
                     return format!("the metadata from {address} cannot be followed: {error}");
                 }
                 WatchError::Attempt(AttemptError::Denied(why)) => {
-                    return format!("the controllers refuse to send this broker metadata: {why}");
+                    return format!("the controllers rejected this broker's metadata request: {why}");
                 }
                 WatchError::Attempt(error) => {
                     tracing::debug!("the metadata stream ended: {error:?}");
@@ -91,7 +94,7 @@ impl MetadataWatch {
                     search = self.controllers.search();
                 }
                 error => {
-                    tracing::warn!(controller = address, "the metadata stream was given up: {error}");
+                    tracing::warn!(controller = address, "the metadata stream was closed: {error}");
                     let again = AttemptError::Unknown(error.to_string());
                     self.controllers.failed(Purpose::Watch, &address, &again, &mut search);
                 }
@@ -135,7 +138,7 @@ impl MetadataWatch {
         match tokio::time::timeout(OPEN_TIMEOUT, rpc.watch_metadata(request)).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) => Err(classify(address, &status)),
-            Err(_) => Err(AttemptError::Unknown(format!("{address}: no answer in time"))),
+            Err(_) => Err(AttemptError::Unknown(format!("{address}: the request timed out"))),
         }
     }
 

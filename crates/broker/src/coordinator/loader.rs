@@ -27,13 +27,13 @@ const COMMIT_WAIT: Duration = Duration::from_secs(10);
 pub(super) enum LoadError {
     #[error("this broker does not lead the partition yet")]
     NotLeader,
-    #[error("what the last leader wrote is not committed: {0}")]
+    #[error("the previous leader's records are not committed: {0}")]
     NotCommitted(#[from] AppendError),
     #[error("the log could not be read: {0}")]
     Read(#[from] FetchError),
-    #[error("the log holds a damaged batch: {0}")]
+    #[error("the log holds a corrupt batch: {0}")]
     Damaged(#[from] BatchError),
-    #[error("the log ends at offset {found} and should go on to {expected}")]
+    #[error("the log ends at offset {found} instead of {expected}")]
     Short { found: Offset, expected: Offset },
     #[error("the broker is stopping")]
     Stopping,
@@ -184,7 +184,7 @@ impl<M: Machine> Replayer<M> {
                 }
                 Err(error) => {
                     // Skipping the record lets the rest of the partition be served.
-                    tracing::error!(topic = M::TOPIC, offset = record.offset, "a record is left out: {error}");
+                    tracing::error!(topic = M::TOPIC, offset = record.offset, "skipping a record: {error}");
                     continue;
                 }
             };
@@ -207,11 +207,7 @@ impl<M: Machine> Replayer<M> {
     fn finish(self) -> Stored<M> {
         if self.unknown > 0 {
             let records = self.unknown;
-            tracing::warn!(
-                topic = M::TOPIC,
-                records,
-                "records of kinds that this version does not serve were left alone"
-            );
+            tracing::warn!(topic = M::TOPIC, records, "skipped records of types that this version does not support");
         }
         let transactions = self.stored.open_transactions().count();
         if transactions > 0 {

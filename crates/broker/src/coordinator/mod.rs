@@ -1,10 +1,10 @@
 //! Runs coordinators: a shard for each partition of their topics that this broker leads. Their rules are in
 //! [`raftsman_coordinator`]; here are logs, time and tasks.
 //!
-//! A request steps its shard at once, under the shard's lock, on the thread it came in on. Besides that there is one task
-//! for all timers, one for each shard that is being loaded, one for each shard with uncommitted records, and one for each
-//! request to another broker. Idle partitions cost nothing. `shell` starts these tasks; in a simulation `stepped` takes
-//! their place.
+//! A request steps its shard immediately, under the shard's lock, on the thread it came in on.
+//! Besides that there is one task for all timers, one for each shard that is being loaded, one for
+//! each shard with uncommitted records, and one for each request to another broker. Idle partitions
+//! cost nothing. `shell` starts these tasks; in a simulation `stepped` takes their place.
 //!
 //! Reading order: [`CoordinatorService`], [`TransactionService`], [`ShareStateService`], `runtime`, `shard_driver`, `loader`.
 

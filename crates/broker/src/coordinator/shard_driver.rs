@@ -313,7 +313,7 @@ impl<M: Machine> ShardDriver<M> {
     fn report_refusal(&self, records: &[M::Record], error: &dyn Display) {
         let about = records.first().map(|record| format!(" about {:?}", record.subject())).unwrap_or_default();
         let text = format!("the coordinator could not write to {}-{}{about}: {error}", M::TOPIC, self.at.partition);
-        self.runtime.report(Line::warning("refused writes of a coordinator", text));
+        self.runtime.report(Line::warning("rejected writes of a coordinator", text));
     }
 
     fn not_appended(&self, error: &AppendError, records: &[M::Record], is_partial: bool) -> Written {

@@ -8,7 +8,7 @@
 //! | [`take_up_commits`](SteppedCoordinator::take_up_commits) | waits for commits |
 //! | [`tick`](SteppedCoordinator::tick) | keeps time |
 //! | [`take_calls`](SteppedCoordinator::take_calls), [`answered`](SteppedCoordinator::answered) | asks other brokers |
-//! | [`PendingRequest::poll`] | waits for an answer |
+//! | [`PendingRequest::poll`] | waits for a response |
 
 use std::sync::Arc;
 use std::time::Duration;

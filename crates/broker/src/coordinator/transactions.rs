@@ -141,7 +141,7 @@ impl TransactionService {
                 match self.ask(&RequestContext::this_broker(), &request).await {
                     Reply::AddPartitions(outcomes) => outcomes,
                     other => {
-                        tracing::error!("a coordinator answered AddPartitions with {other:?}");
+                        tracing::error!("unexpected coordinator response to AddPartitions: {other:?}");
                         refused(asked, ErrorCode::UnknownServerError)
                     }
                 }

@@ -1,8 +1,8 @@
 //! The client id of requests between brokers.
 //!
-//! It ends with the sender's incarnation id, which is random and is in no answer to a client. So it
-//! shows that the sender is a broker even where nobody logs in. This exempts it from quotas. It
-//! gives no rights to a caller without ClusterAction.
+//! The id ends with the sender's incarnation id, which is random and never sent to clients. It
+//! therefore identifies a broker even without authentication, and exempts the broker from quotas.
+//! It grants no permissions to a caller without ClusterAction.
 
 use raftsman_metadata::MetadataImage;
 use raftsman_net::BROKER_CLIENT_PREFIX;

@@ -9,19 +9,19 @@ use raftsman_types::{BrokerId, ErrorCode};
 pub enum PeerError {
     #[error("broker {0} is not part of the cluster now")]
     Absent(BrokerId),
-    #[error("broker {0} has no listener for other brokers")]
+    #[error("broker {0} has no inter-broker listener")]
     NoListener(BrokerId),
     #[error("broker {broker} at {address}: {error}")]
     Connection { broker: BrokerId, address: String, error: io::Error },
-    #[error("broker {broker} did not answer {api} within {} ms", timeout.as_millis())]
+    #[error("broker {broker} did not respond to {api} within {} ms", timeout.as_millis())]
     TimedOut { broker: BrokerId, api: ApiKey, timeout: Duration },
     #[error(
         "broker {broker} does not serve {api} in version {version}: all brokers need a version of Raftsman that does"
     )]
     Unsupported { broker: BrokerId, api: ApiKey, version: i16 },
-    #[error("broker {broker} answered {api} with something else: {error}")]
+    #[error("broker {broker} sent an invalid response to {api}: {error}")]
     Malformed { broker: BrokerId, api: ApiKey, error: DecodeError },
-    #[error("the request cannot be written: {0}")]
+    #[error("the request cannot be encoded: {0}")]
     Unwritable(#[from] EncodeError),
 }
 

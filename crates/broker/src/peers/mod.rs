@@ -1,7 +1,7 @@
 //! Requests to other brokers in Kafka's protocol, for what is neither replication nor metadata.
 //!
-//! A connection serves one request at a time. What many ask of one broker goes together: while a request is under way,
-//! the next ones are collected.
+//! A connection serves one request at a time. While a request is in flight, later ones for the same
+//! broker are batched.
 //!
 //! Reading order: [`Peers`], `connection`, `batches`, then the requests: `markers`, `memberships`,
 //! `share_state`.

@@ -76,9 +76,11 @@ impl Peers {
     fn note(&self, broker: BrokerId, error: Option<&PeerError>) {
         let mut silent = self.silent.lock();
         match error {
-            Some(error) if silent.insert(broker) => tracing::info!("cannot ask another broker: {error}"),
-            Some(error) => tracing::debug!("still cannot ask another broker: {error}"),
-            None if silent.remove(&broker) => tracing::info!(%broker, "answers other brokers again"),
+            Some(error) if silent.insert(broker) => tracing::info!("a request to another broker failed: {error}"),
+            Some(error) => tracing::debug!("requests to another broker still fail: {error}"),
+            None if silent.remove(&broker) => {
+                tracing::info!(%broker, "the broker responds to inter-broker requests again")
+            }
             None => {}
         }
     }

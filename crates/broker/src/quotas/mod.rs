@@ -1,4 +1,4 @@
-//! Holds this broker's clients to their quotas. The arithmetic is in the crate `quota`.
+//! Enforces client quotas on this broker. The arithmetic is in the crate `quota`.
 //!
 //! A connection looks up its quotas when the metadata or its caller changes
 //! ([`ConnectionQuotas`]). Each request then charges them ([`CallerQuotas`]).

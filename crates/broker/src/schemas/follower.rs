@@ -1,4 +1,4 @@
-//! The task that keeps a broker's copy of the registry up with `_schemas`.
+//! The task that keeps a broker's copy of the registry in sync with `_schemas`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -180,10 +180,7 @@ impl Replayed {
         }
         if let Some((offset, why)) = skipped.first() {
             let records = skipped.len();
-            tracing::warn!(
-                records,
-                "the schema registry leaves out records of {TOPIC}, first at offset {offset}: {why}"
-            );
+            tracing::warn!(records, "the schema registry skips records of {TOPIC}, first at offset {offset}: {why}");
         }
         Ok(())
     }

@@ -1,4 +1,5 @@
-//! Both ends of what brokers ask of the leader of `_schemas`. The leader asks itself directly.
+//! The gRPC client and service for requests to the leader of `_schemas`. The leader calls itself
+//! directly.
 
 use std::time::Duration;
 
@@ -45,7 +46,7 @@ impl SchemaService {
             let reply = self.client(from.leader)?.read(request).await;
             reply.map(tonic::Response::into_inner).map_err(|status| describe(from.leader, &status))
         };
-        let late = || format!("its leader, broker {}, did not answer in time", from.leader);
+        let late = || format!("its leader, broker {}, did not respond in time", from.leader);
         timeout(if waits { READ_WAIT + PATIENCE } else { PATIENCE }, reading).await.map_err(|_| late())?
     }
 
@@ -78,7 +79,7 @@ impl SchemaService {
     fn client(&self, leader: BrokerId) -> Result<SchemasClient<Channel>, String> {
         let image = self.0.metadata.load();
         let listener = image.broker(leader).and_then(|broker| broker.inter_broker());
-        let listener = listener.ok_or_else(|| format!("broker {leader} has no listener for brokers"))?;
+        let listener = listener.ok_or_else(|| format!("broker {leader} has no inter-broker listener"))?;
         let address = join_host_port(&listener.host, listener.port);
         let mut link = self.0.link.lock();
         let channel = match link.as_ref().filter(|link| link.address == address) {

@@ -118,7 +118,7 @@ impl SchemaService {
                 replicas.committed(at, log.leader_epoch, appended.last_offset, Instant::now() + PATIENCE).await
             }
             Err(AppendError::Invalid { message, .. }) => {
-                let message = format!("The topic {TOPIC} refuses the change; see its max.message.bytes: {message}");
+                let message = format!("The topic {TOPIC} rejects the change; see its max.message.bytes: {message}");
                 return Ok(Response::error(500, 50001, &message));
             }
             Err(error @ AppendError::Storage) => Err(error),

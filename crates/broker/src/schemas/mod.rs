@@ -1,7 +1,8 @@
 //! Runs the schema registry, whose rules are in [`raftsman_schemas::registry`].
 //!
-//! Each broker that needs schemas follows `_schemas` and answers from its own copy. The leader of
-//! that topic decides what is written, one request at a time. Nothing runs before the first need.
+//! Each broker that needs schemas follows `_schemas` and serves reads from its own copy. The leader
+//! of that topic decides what is written, one request at a time. Nothing runs until the registry is
+//! first used.
 //!
 //! Reading order: `topic`, `follower`, `rest`, `leader`, `grpc`. `validation` is for Produce.
 

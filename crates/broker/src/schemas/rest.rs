@@ -1,5 +1,5 @@
-//! Takes a request of the REST API to where it can be answered: this broker's copy as it is, that
-//! copy once it has caught up, or the leader.
+//! Routes a REST request to this broker's current copy of the registry, to that copy once it has
+//! caught up, or to the leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -123,7 +123,7 @@ impl SchemaService {
                 Ok(Some(location)) => match timeout_at(deadline, self.change_at(location.leader, caller, rest)).await {
                     Ok(Ok(response)) => return Ok(response),
                     Ok(Err(failure)) => failure,
-                    Err(_) => ChangeError::Unknown(format!("broker {} did not answer in time", location.leader)),
+                    Err(_) => ChangeError::Unknown(format!("broker {} did not respond in time", location.leader)),
                 },
                 Ok(None) => ChangeError::NotWritten(match (self.0.create_topic)(new_topic(&self.0.config)).await {
                     Some(why) => format!("it cannot be created with offsets.topic.replication.factor replicas: {why}"),

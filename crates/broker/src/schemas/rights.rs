@@ -1,4 +1,5 @@
-//! Rights on subjects. Kafka's ACLs know no subjects, so a subject has the rights of its topic.
+//! Authorization for subjects. Kafka's ACLs have no such resource type, so the ACLs of a subject's
+//! topic apply.
 
 use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
 use raftsman_schemas::registry::Right;

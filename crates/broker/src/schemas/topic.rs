@@ -1,4 +1,4 @@
-//! The topic `_schemas`: where it is, how it is created, and who may not touch it.
+//! The topic `_schemas`: its leader, its creation, and its protection from clients.
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftsman_records::RecordView;
-use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Strategy, Unframed};
+use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Unframed};
 use raftsman_schemas::registry::{Registry, Revision, Subject};
 use raftsman_schemas::{Format, InvalidPayload, Schema};
-use raftsman_settings::{SchemaValidation, SubjectNameStrategy};
-use raftsman_types::TopicId;
+use raftsman_settings::SchemaValidation;
+use raftsman_types::{SubjectNameStrategy, TopicId};
 
 #[cfg(test)]
 mod tests;
@@ -161,7 +161,7 @@ pub enum Fault {
     Unnamed(SchemaId),
     #[error("has the schema {0}, which cannot be parsed. Register a valid version and write with that")]
     Unparsable(SchemaId),
-    #[error("does not fit its schema {0}: {1}. Correct the record, or write it with the schema that it has")]
+    #[error("does not match its schema {0}: {1}. Correct the record, or write it with the schema that it has")]
     Payload(SchemaId, InvalidPayload),
     #[error(
         "has {0} bytes of JSON, and at most {JSON_BYTES_MAX} are checked. Write smaller records, or turn \
@@ -272,12 +272,7 @@ impl<'a> FullCheck<'a> {
 
     /// The default context if the strategy needs a record name and there is none.
     fn subject(&self, part: Part, strategy: SubjectNameStrategy, record_name: Option<String>) -> Subject {
-        let strategy = match strategy {
-            SubjectNameStrategy::TopicName => Strategy::TopicName,
-            SubjectNameStrategy::RecordName => Strategy::RecordName,
-            SubjectNameStrategy::TopicRecordName => Strategy::TopicRecordName,
-        };
-        strategy.subject(self.topic.1, part, || record_name).unwrap_or_default()
+        Subject::of_record(strategy, self.topic.1, part, || record_name).unwrap_or_default()
     }
 
     fn unregistered(&self, part: Part, strategy: SubjectNameStrategy, id: SchemaId) -> Fault {

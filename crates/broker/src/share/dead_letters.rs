@@ -1,8 +1,8 @@
-//! Writes the records that share groups give up to other topics (KIP-1191).
+//! Dead-letter queues of share groups (KIP-1191).
 //!
-//! First the share coordinator stores that they were given up, then they are written, then they are
-//! finished. So the next leader can continue if this one dies. It may write some twice, but leaves
-//! none out.
+//! The share coordinator first stores that the records are undeliverable. They are then written to
+//! the queue, and finally archived. A new leader can therefore resume the work: it may duplicate
+//! records, but loses none.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -84,7 +84,8 @@ impl DeadLetterTopics {
         let topic = image.topic_by_name(name);
         let topic = topic.ok_or_else(|| DeadLetterError::ForNow(format!("{name} is not known yet")))?;
         if image.topic_setting(name, topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE) != Some(true) {
-            let reason = format!("{name} is no dead-letter topic: set its errors.deadletterqueue.group.enable to true");
+            let reason =
+                format!("{name} is not a dead-letter topic: set its errors.deadletterqueue.group.enable to true");
             return Err(DeadLetterError::ForGood(reason));
         }
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
@@ -164,7 +165,7 @@ impl DeadLetterTopics {
                 Err(DeadLetterError::ForNow(format!("writing to {}: {error}", to.name)))
             }
             Some(error) => Err(DeadLetterError::ForGood(format!("writing to {}: {error}", to.name))),
-            None => Err(DeadLetterError::ForNow(format!("writing to {}: no answer", to.name))),
+            None => Err(DeadLetterError::ForNow(format!("writing to {}: no response", to.name))),
         }
     }
 }
@@ -196,10 +197,10 @@ impl Driver {
                 Ok(()) => pause = BACKOFF.initial,
                 Err(DeadLetterError::ForGood(reason)) => {
                     let first = letters.first;
-                    tracing::error!(%group, %partition, first, last, "records are given up without a dead letter: {reason}");
+                    tracing::error!(%group, %partition, first, last, "records are archived without being written to the dead-letter queue: {reason}");
                 }
                 Err(DeadLetterError::ForNow(reason)) => {
-                    tracing::warn!(%group, %partition, "dead letters have to wait: {reason}");
+                    tracing::warn!(%group, %partition, "writes to the dead-letter queue are delayed: {reason}");
                     tokio::time::sleep(pause).await;
                     pause = BACKOFF.after(pause);
                     continue;
@@ -264,7 +265,7 @@ impl Driver {
         };
         let fetched = match self.shared.replicas.fetched(self.at, read).await {
             Ok(fetched) if fetched.is_pending => {
-                return Err(DeadLetterError::ForNow("the records are being read from the bucket".to_owned()));
+                return Err(DeadLetterError::ForNow("the records are being read from object storage".to_owned()));
             }
             Ok(fetched) => fetched,
             // Retention has deleted the first ones, but perhaps not all.

@@ -1,5 +1,5 @@
-//! Clients' own metrics (KIP-714): which ones a client should send, and the last values that each has
-//! sent, for `/metrics`.
+//! Client telemetry (KIP-714): which metrics a client should send, and the last values that each
+//! has sent, for `/metrics`.
 //!
 //! Reading order: [`clients`], [`otlp`].
 

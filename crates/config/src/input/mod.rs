@@ -1,5 +1,5 @@
 //! Gathers the settings from the file, the environment and the command line, resolves their
-//! placeholders, and checks each value by itself.
+//! placeholders, and checks each value individually.
 
 mod error;
 mod jaas_file;

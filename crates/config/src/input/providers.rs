@@ -97,8 +97,8 @@ impl<'a> Providers<'a> {
             return Err(format!("write ${{{provider}:FILE:KEY}}"));
         }
         let text = self.read(provider, Path::new(path))?;
-        let all =
-            properties::parse(&text).map_err(|error| format!("line {} of {path} has a broken \\u", error.line))?;
+        let all = properties::parse(&text)
+            .map_err(|error| format!("line {} of {path} has an invalid \\u escape", error.line))?;
         let found = all.into_iter().rfind(|property| property.key == key);
         found.map(|property| property.value).ok_or_else(|| format!("{path} has no key {key}"))
     }

@@ -257,7 +257,7 @@ impl Settings {
     }
 
     pub fn out_of_range<T>(&self, key: impl NodeKey<T>) -> ConfigError {
-        self.refuse(key, "a whole number in range")
+        self.refuse(key, "an integer in range")
     }
 
     pub fn flag(&self, setting: Setting<bool>) -> bool {

@@ -24,7 +24,7 @@ impl fmt::Display for Source {
             Source::File { path, line } => write!(f, "{path}:{line}"),
             Source::Environment(name) => write!(f, "environment variable {name}"),
             Source::Override => f.write_str("--override"),
-            Source::Altered => f.write_str("altered while brokers run"),
+            Source::Altered => f.write_str("dynamic broker configuration"),
         }
     }
 }
@@ -68,7 +68,7 @@ impl fmt::Display for Warning {
             Warning::UnknownKey { key, from, similar: None } => write!(f, "unknown key {key} ({from}) is ignored"),
             Warning::NoEffect { key, from } => write!(f, "{key} ({from}) has no effect yet in this version"),
             Warning::OnlyRunning { key, from } => {
-                write!(f, "{key} ({from}) is ignored: it can only be set while brokers run, with kafka-configs")
+                write!(f, "{key} ({from}) is ignored: it can only be set dynamically, with kafka-configs")
             }
             Warning::Assumed(what) => f.write_str(what),
         }

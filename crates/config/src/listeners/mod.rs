@@ -1,4 +1,4 @@
-//! A node's listeners: their addresses, their roles, their TLS and their logins.
+//! A node's listeners: addresses, roles, TLS and SASL authentication.
 
 mod defaults;
 mod endpoint;

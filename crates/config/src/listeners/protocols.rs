@@ -1,4 +1,4 @@
-//! The security protocol of each listener, and the one that it had before its cluster was closed.
+//! The security protocol of each listener, and the one that it had before its cluster was secured.
 
 use std::collections::BTreeMap;
 
@@ -91,7 +91,7 @@ impl Protocols {
             true => format!("when all nodes run with these settings, remove {dial} on each"),
             false => format!("when no connection uses it any more, remove {map} on each node"),
         };
-        Some(format!("the cluster is not closed yet, the previous protocol is still accepted on {names}: {next}"))
+        Some(format!("the cluster is not secured yet, the previous protocol is still accepted on {names}: {next}"))
     }
 }
 

@@ -1,4 +1,5 @@
-//! The `ssl.*` settings of each listener, and the check that none promises protection in vain.
+//! The `ssl.*` settings of each listener, and the check that no security setting is silently
+//! ineffective.
 
 use std::collections::BTreeMap;
 
@@ -55,7 +56,7 @@ pub(super) fn has_tls(settings: &Settings, listeners: &ListenerMap, name: &str) 
         || (OF_HTTP.contains(&name) && is_https(settings, listeners, name))
 }
 
-/// Ends the start if a setting promises TLS or client certificates and cannot give them. Other
+/// Fails startup if a setting promises TLS or client certificates and cannot give them. Other
 /// settings without effect get a warning.
 pub(crate) fn check_effect(
     settings: &Settings,

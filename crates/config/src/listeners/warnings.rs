@@ -40,8 +40,8 @@ pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
     let has_login = listeners.used().any(|name| listeners.protocols.of(name).is_some_and(SecurityProtocol::has_sasl));
     if has_users && !has_login && !listeners.broker.is_empty() {
         warnings.push(Warning::Assumed(
-            "there are JAAS settings, but no listener asks for a login: map one to SASL_SSL or SASL_PLAINTEXT \
-             in listener.security.protocol.map"
+            "there are JAAS settings, but no listener uses SASL authentication: map one to SASL_SSL or \
+             SASL_PLAINTEXT in listener.security.protocol.map"
                 .to_owned(),
         ));
     }

@@ -175,7 +175,7 @@ fn warnings_name_the_key_and_where_it_was_set() {
     let shown: Vec<String> = warnings.iter().map(ToString::to_string).collect();
     let expected = [
         ["confluent.balancer", "server.properties:3", "ignored"],
-        ["leader.replication.throttled.rate", "server.properties:7", "while brokers run"],
+        ["leader.replication.throttled.rate", "server.properties:7", "set dynamically"],
         ["log.roll.ms=0", "server.properties:8", "1 or more"],
         ["num.io.threads", "server.properties:4", "no effect"],
         ["num.partition ", "server.properties:2", "did you mean num.partitions?"],
@@ -205,7 +205,7 @@ fn every_error_names_the_key_its_value_and_the_allowed_values() {
     let voters = "controller.quorum.voters=1@a:9093,2@b:9093";
     let broker = "process.roles=broker\nnode.id=7\ncontroller.quorum.bootstrap.servers=c:9093\n";
     let cases: &[(String, &[&str])] = &[
-        ("num.partitions=x".into(), &["num.partitions=x", ":1", "a whole number from 1 to 2147483647"]),
+        ("num.partitions=x".into(), &["num.partitions=x", ":1", "an integer from 1 to 2147483647"]),
         ("group.consumer.migration.policy=sideways".into(), &["sideways", "one of DISABLED, DOWNGRADE"]),
         ("num.partitions=0".into(), &["num.partitions=0", "from 1"]),
         ("auto.create.topics.enable=yes".into(), &["auto.create.topics.enable=yes", "true or false"]),

@@ -70,7 +70,7 @@ fn a_secret_loses_its_line_end_and_one_that_breaks_the_syntax_is_explained() {
     let file = format!("{PROVIDERS}sasl.jaas.config=PlainLoginModule required user_ann=\"${{env:ANN}}\";");
     assert_eq!(password(&file, &[("ANN", "secret\r\n")]).as_deref(), Ok("secret"));
     let error = password(&file, &[("ANN", "secret\nsecret")]).unwrap_err();
-    let why = "cannot be read after its placeholders were replaced: a text in quotes has no end on its line";
+    let why = "cannot be read after its placeholders were replaced: unterminated quoted string";
     assert!(error.ends_with(why) && !error.contains("secret"), "{error}");
 }
 
@@ -137,7 +137,7 @@ fn settings_of_a_listener_work_or_are_warned_of() {
     let lifetime = sasl_settings(&config.settings, "OUT", None).unwrap().mechanisms[0].1;
     assert_eq!((lifetime, warnings), (Some(Duration::from_millis(7)), Vec::new()));
     for (line, why) in
-        [("listener.name.plaintext.host.max.connections=3", "no such listener"), (users, "no listener asks")]
+        [("listener.name.plaintext.host.max.connections=3", "no such listener"), (users, "no listener uses SASL")]
     {
         let (_, warnings) = load(line, &[], &[]).unwrap();
         assert!(warnings.iter().any(|warning| warning.to_string().contains(why)), "{warnings:?}");

@@ -1,5 +1,5 @@
-//! What the audit log says about the changes that a client's request makes. The words come from the
-//! records, so they tell what was done, not what was asked for.
+//! Audit log entries for the changes that a client's request makes. They are derived from the
+//! records, so they state what was done, not what was requested.
 
 use std::collections::BTreeMap;
 

@@ -118,7 +118,7 @@ impl<R: Rng> Actor<R> {
             Request::Forwarded(forwarded) => format!("a request of the client at {}", forwarded.caller.host()),
             _ => "a request of a broker".to_owned(),
         };
-        let message = format!("the controller refused {refused} and changed nothing: {fault}");
+        let message = format!("the controller rejected {refused} and changed nothing: {fault}");
         effects.extend(self.incidents.refusal(now, &message).map(Effect::Report));
         let error = RequestError { code: ErrorCode::UnknownServerError, message };
         Outcome { entries: Vec::new(), reply: request.refused(error) }

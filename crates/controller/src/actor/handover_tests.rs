@@ -217,7 +217,7 @@ fn the_log_says_why_a_broker_is_fenced_and_what_follows_once_it_is_committed() {
                   New leader: 5 partitions (t-0, t-1, t-2, ...). Smaller ISR: 5 partitions (t-0, t-1, t-2, ...)";
     let expected = [
         (Severity::Warning, fenced),
-        (Severity::Info, "broker 2 has started again; it had not stopped cleanly"),
+        (Severity::Info, "broker 2 has restarted after an unclean shutdown"),
         (Severity::Info, "broker 2 is in service. Led again: alone-0"),
     ];
     assert_eq!(lines(&mut bench), expected.map(|(severity, text)| (severity, text.to_owned())));

@@ -114,7 +114,7 @@ fn cause(origin: &Origin, request: &Request, image: &MetadataImage, changes: &Ch
             info(format!("broker {} has reported which of its directories hold its replicas", request.sender.broker))
         }
         Request::ReportRemovals(report) => {
-            warning(format!("broker {} no longer has the files of a topic that was brought back", report.sender.broker))
+            warning(format!("broker {} no longer has the files of an undeleted topic", report.sender.broker))
         }
         _ => info("preferred replicas take their leaderships back".to_owned()),
     }
@@ -122,9 +122,11 @@ fn cause(origin: &Origin, request: &Request, image: &MetadataImage, changes: &Ch
 
 fn reason(expiry: Expiry) -> String {
     match expiry {
-        Expiry::Silent(time) => format!("it has sent no heartbeat for {} ms: it hangs or is cut off", time.as_millis()),
+        Expiry::Silent(time) => {
+            format!("it has sent no heartbeat for {} ms: it hangs or is unreachable", time.as_millis())
+        }
         Expiry::Refused => "its process has ended: it refuses connections".to_owned(),
-        Expiry::Unanswered => "its machine is down or cut off: it does not answer attempts to connect".to_owned(),
+        Expiry::Unanswered => "its host is down or unreachable: connection attempts time out".to_owned(),
     }
 }
 
@@ -135,16 +137,13 @@ fn restart(request: &RegisterBroker, image: &MetadataImage) -> Option<(Severity,
         && before.directories.iter().any(|directory| !request.directories.contains(directory));
     let lacking = request.damaged.len() + request.missing.len();
     Some(if has_new_disk {
-        (Severity::Warning, format!("broker {id} has started again without a log directory that it had"))
+        (Severity::Warning, format!("broker {id} has restarted without a log directory that it had"))
     } else if lacking > 0 {
-        (
-            Severity::Warning,
-            format!("broker {id} has started again, and {lacking} of its replicas are damaged or missing"),
-        )
+        (Severity::Warning, format!("broker {id} has restarted, and {lacking} of its replicas are corrupt or missing"))
     } else if request.clean_shutdown_epoch == before.broker_epoch {
-        (Severity::Info, format!("broker {id} has started again after a clean stop"))
+        (Severity::Info, format!("broker {id} has restarted after a clean shutdown"))
     } else {
-        (Severity::Info, format!("broker {id} has started again; it had not stopped cleanly"))
+        (Severity::Info, format!("broker {id} has restarted after an unclean shutdown"))
     })
 }
 

@@ -1,16 +1,16 @@
-//! The active controller's rules: which request is decided when, and which reply may be sent. Shape
-//! B, pure. A tokio task passes events in and carries out effects.
+//! The active controller's rules: which request is decided when, and which reply may be sent. A
+//! pure state machine. A tokio task passes events in and carries out effects.
 //!
 //! # Rules
 //!
-//! - Requests are decided in turn against the image *as decided so far*. Their records are proposed
-//!   as one entry at a time.
+//! - Requests are decided in order against the image *as decided so far*. Their records are
+//!   proposed as one entry at a time.
 //! - A reply, even an error or a read, is sent when the entry that it may depend on is committed.
 //! - If an entry was not applied, everything decided on top of it is dropped. The image is loaded
 //!   again, never rolled back, and the controller activates itself again before it decides. Old
 //!   proposals that are still open are stale from then on.
 //! - Records that would break an invariant of the metadata are not proposed. Their request is
-//!   refused.
+//!   rejected.
 //! - Leaderships of live brokers move in steps. A step waits until all brokers have applied the one
 //!   before.
 //! - "Not done" is only reported if that is certain; otherwise the outcome is unknown.
@@ -21,11 +21,11 @@
 //! the effects in order:
 //!
 //! 1. `Event::ImageAdvanced(image)` whenever the state machine has applied something, on every
-//!    node, including what was loaded from disk at the start. Cloning the image is O(1). The event
+//!    node, including what was loaded from disk at startup. Cloning the image is O(1). The event
 //!    must come *before* the `Proposed { Applied }` of an entry in it.
 //! 2. `Event::LeadershipGained` when Raft's metrics say that this node leads, `LeadershipLost` when
 //!    they no longer do. The actor then proposes `Activate` (in an empty cluster also
-//!    `FormCluster`), and requests wait until that is applied. Late events do no harm: Raft refuses
+//!    `FormCluster`), and requests wait until that is applied. Late events do no harm: Raft rejects
 //!    an entry of a former leader, or it is stale.
 //! 3. `Effect::Propose` → `raft.client_write(entry)` in its own task, which ends with
 //!    `Event::Proposed`. Every proposal gets exactly one outcome, limited by a deadline of the
@@ -37,8 +37,8 @@
 //!    follows, unless the process ends. The driver may stop waiting at any time; the client then
 //!    gets an *unknown* outcome, and the late reply is dropped.
 //! 5. Each `BrokerSession` stream gets a `StreamId`. Its messages are `SessionEvent::Heartbeat`,
-//!    its end is `StreamBroken`, and answers come as `AnswerHeartbeat`. A node that is not active
-//!    closes streams at once with `CloseStream`.
+//!    its end is `StreamBroken`, and responses come as `AnswerHeartbeat`. A node that is not active
+//!    closes streams immediately with `CloseStream`.
 //! 6. `Effect::Probe` → open a TCP connection to host:port for at most `PROBE_TIMEOUT`, then
 //!    `SessionEvent::ProbeResult`.
 //! 7. `Effect::PlanMoves` → `decide::propose_moves` in another thread, then `Event::MovesPlanned`.

@@ -1,4 +1,4 @@
-//! Remembers which brokers were away and have just come back.
+//! Tracks the brokers that have recently rejoined the cluster.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

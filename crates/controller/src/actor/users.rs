@@ -1,4 +1,4 @@
-//! The first users of a new cluster, and the removal of expired delegation tokens.
+//! The initial users of a new cluster, and the removal of expired delegation tokens.
 
 use raftsman_metadata::ScramUsers;
 use raftsman_types::{MonotonicTime, WallTime};
@@ -20,9 +20,9 @@ impl<R: Rng> Actor<R> {
     }
 
     /// Adds the first users of other controllers, in case this one forms the cluster. Its own win.
-    pub fn add_first_users(&mut self, users: ScramUsers) {
+    pub fn add_initial_users(&mut self, users: ScramUsers) {
         for (key, credential) in users {
-            self.config.settings.first_users.entry(key).or_insert(credential);
+            self.config.settings.initial_users.entry(key).or_insert(credential);
         }
     }
 
@@ -59,11 +59,11 @@ mod tests {
     }
 
     #[test]
-    fn first_users_outlast_a_lost_entry_and_do_not_return_once_deleted() {
+    fn initial_users_outlast_a_lost_entry_and_do_not_return_once_deleted() {
         let (user, mechanism) = (Arc::<str>::from("ann"), ScramMechanism::Sha256);
         let credential = Arc::new(raftsman_sasl::scram_credential(mechanism, b"salted", b"salt", 4096));
         let mut bench = Bench::new();
-        bench.actor.add_first_users(ScramUsers::unit((user.clone(), mechanism), credential));
+        bench.actor.add_initial_users(ScramUsers::unit((user.clone(), mechanism), credential));
         bench.step(Event::LeadershipGained);
         bench.commit();
         bench.fail(ProposalOutcome::Unknown);

@@ -1,7 +1,7 @@
-//! The active controller's decisions: from an image and a request to records and a reply. This is
-//! the first half of shape A, and pure. The second half, `replay`, is in `raftsman-metadata`.
+//! The active controller's decisions: from an image and a request to records and a reply. They do
+//! no I/O. The records are applied by `replay` in `raftsman-metadata`.
 //!
-//! Each folder uses only those before it: `context` (what a decision reads and writes),
+//! Each module uses only those before it: `context` (what a decision reads and writes),
 //! `partitions`, `brokers`, `admin` (requests of Kafka's clients).
 //!
 //! A large change is split into entries at points where the image is valid, so that an entry

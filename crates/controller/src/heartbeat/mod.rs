@@ -1,4 +1,4 @@
-//! Finds out which brokers are alive, by heartbeats and probes. Shape B, pure.
+//! Broker failure detection by heartbeats and probes. A pure state machine.
 //!
 //! A broker is dead if an open connection to it broke *and* a new one is refused, or not accepted
 //! within 100 ms. Only this controller's own probe decides that; a report by another broker merely

@@ -73,7 +73,7 @@ impl RaftService {
             listed_voters: quorum.address_book.listed().into_keys().map(|id| id.0).collect(),
             features: features_to_pb(&features::supported()),
             first_users: match quorum.feed.image().cluster_id {
-                None => raftsman_rpc::users_to_pb(&quorum.first_users),
+                None => raftsman_rpc::users_to_pb(&quorum.initial_users),
                 Some(_) => Vec::new(),
             },
         })
@@ -171,7 +171,7 @@ impl raft_server::Raft for RaftService {
         let request = request.into_inner();
         let (candidate, _) = member_from_pb(request.candidate.as_ref()).map_err(|e| malformed(&e))?;
         if request.to != self.quorum.identity.raft_id() || request.cluster_id.is_empty() {
-            return Err(Status::failed_precondition("the promise is asked of somebody else"));
+            return Err(Status::failed_precondition("the promise request is addressed to another controller"));
         }
         let promised = self
             .quorum

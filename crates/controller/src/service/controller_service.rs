@@ -111,8 +111,8 @@ impl ControllerService {
         match tokio::time::timeout(limit, answered).await {
             Ok(Ok(Ok(decided))) => Ok(decided),
             Ok(Ok(Err(reason))) => Err(reply::not_decided(reason, self.leader_address().as_deref())),
-            Ok(Err(_)) => Err(Status::aborted("the controller stopped before it answered")),
-            Err(_) => Err(Status::deadline_exceeded("the controller did not answer in time")),
+            Ok(Err(_)) => Err(Status::aborted("the controller stopped before it responded")),
+            Err(_) => Err(Status::deadline_exceeded("the controller did not respond in time")),
         }
     }
 }
@@ -263,8 +263,8 @@ impl controller_server::Controller for ControllerService {
         request: Request<pb::AdministerRequest>,
     ) -> Result<Response<pb::AdministerReply>, Status> {
         if self.quorum.authorizer.is_enforcing() {
-            let reason =
-                "the controller has an authorizer, and this broker's release does not say who asks: upgrade it";
+            let reason = "the controller has an authorizer, and this broker's release does not forward the client's \
+                 principal: upgrade it";
             return Err(Status::permission_denied(reason));
         }
         let request = request.into_inner();

@@ -158,15 +158,17 @@ impl Driver {
                 // The feature levels of the new cluster depend on the answers.
                 let controllers = self.quorum.survey_controllers().await;
                 self.step(Event::ControllersSurveyed(controllers));
-                let first_users = self.quorum.survey_first_users().await;
+                let initial_users = self.quorum.survey_initial_users().await;
                 if let Some(actor) = &mut self.actor {
-                    actor.add_first_users(first_users);
+                    actor.add_initial_users(initial_users);
                 }
-            } else if !self.config.settings.first_users.is_empty() && self.quorum.feed().image().scram_users.is_empty()
+            } else if !self.config.settings.initial_users.is_empty()
+                && self.quorum.feed().image().scram_users.is_empty()
             {
                 tracing::warn!(
-                    "the cluster has no SCRAM users, and this controller's first users have no effect, because it has formed \
-                     already: add users with kafka-configs, and remove initial.scram.users and the file first-users"
+                    "the cluster has no SCRAM users, and this controller's initial users are ignored because the \
+                     cluster already exists: add users with kafka-configs, and remove initial.scram.users and the \
+                     file first-users"
                 );
             }
             self.advance();
@@ -251,7 +253,7 @@ impl Driver {
                 if let Some((replies, _)) = self.streams.get(&stream)
                     && replies.try_send(reply).is_err()
                 {
-                    tracing::debug!(?stream, "a broker does not read the answers to its heartbeats");
+                    tracing::debug!(?stream, "a broker does not read the responses to its heartbeats");
                 }
             }
             Effect::CloseStream { stream } => {

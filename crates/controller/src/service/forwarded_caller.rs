@@ -1,4 +1,4 @@
-//! Whose rights apply to a request that another node has forwarded.
+//! Determines the principal with which a forwarded request is authorized.
 
 use raftsman_metadata::Authorizer;
 use raftsman_rpc::controller::ForwardRequest;
@@ -12,8 +12,8 @@ use crate::decide::RequestError;
 /// The sender relies on this controller to check the caller's rights, and it has no authorizer.
 pub(super) fn settle(authorizer: &Authorizer, peer: &Caller, request: &mut ForwardRequest) -> Result<(), RequestError> {
     if request.needs_authorizer && !authorizer.is_configured() {
-        let message = "The active controller cannot check the client's rights: set authorizer.class.name on all \
-                       controllers, as on the node that the client has asked.";
+        let message = "The active controller cannot authorize the client: set authorizer.class.name on all controllers, as on \
+             the node that received the request.";
         return Err(RequestError { code: ErrorCode::ClusterAuthorizationFailed, message: message.to_owned() });
     }
     if request.principal.is_empty() && authorizer.is_configured() {

@@ -53,7 +53,7 @@ impl LoadSurvey {
                 None
             }
             Err(_) => {
-                tracing::warn!(broker = %broker.id, "the balancer does not know the sizes of replicas: no answer");
+                tracing::warn!(broker = %broker.id, "the balancer does not know the sizes of replicas: no response");
                 None
             }
         });
@@ -67,7 +67,7 @@ impl LoadSurvey {
     }
 
     async fn ask(&self, broker: &BrokerRegistration) -> io::Result<DescribeLogDirsResponse> {
-        let listener = broker.inter_broker().ok_or_else(|| invalid("it has no listener for brokers"))?;
+        let listener = broker.inter_broker().ok_or_else(|| invalid("it has no inter-broker listener"))?;
         let stream = raftsman_net::connect(&listener.host, listener.port, &self.security).await?;
         let mut exchange = Exchange::new(stream, Some("balancer".into()), LONGEST_ANSWER);
         let response = exchange.ask(&DescribeLogDirsRequest { topics: None }, VERSION).await?;

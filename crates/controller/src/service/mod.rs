@@ -2,7 +2,7 @@
 //!
 //! Connections of other nodes are handled on Raft's thread, so that a vote never waits for a
 //! decision. The actor has its own thread. A handler converts the request, passes it on, waits, and
-//! converts the answer. Connections that speak Kafka's protocol are handed over to threads of the
+//! converts the response. Connections that speak Kafka's protocol are handed over to threads of the
 //! crate `net`.
 
 mod audit_log;

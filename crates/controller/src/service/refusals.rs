@@ -1,4 +1,4 @@
-//! The rights that the controller's gRPC methods and changes of the voters need.
+//! Authorization of the controller's gRPC methods and of voter changes.
 
 use std::net::TcpListener;
 use std::sync::Arc;

@@ -38,8 +38,8 @@ pub(super) fn not_decided(reason: NotDecided, active: Option<&str>) -> Status {
 
 /// The reply does not fit the request. This is an internal error and must not look like a result.
 pub(super) fn mismatched(reply: &Reply) -> Status {
-    tracing::error!(?reply, "the controller answered a request with another request's reply");
-    Status::internal("the controller answered another request")
+    tracing::error!(?reply, "the controller returned the response to a different request");
+    Status::internal("the controller responded to a different request")
 }
 
 fn code(code: ErrorCode) -> i32 {

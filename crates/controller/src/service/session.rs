@@ -47,7 +47,7 @@ async fn carry(stream: StreamId, mut heartbeats: Streaming<pb::BrokerHeartbeat>,
         let heartbeat = match convert::heartbeat(&message) {
             Ok(heartbeat) => heartbeat,
             Err(error) => {
-                tracing::warn!(%error, "a broker's heartbeat is garbled; its stream is closed");
+                tracing::warn!(%error, "a broker's heartbeat is malformed; its stream is closed");
                 return;
             }
         };

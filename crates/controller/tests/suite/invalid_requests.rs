@@ -39,8 +39,8 @@ fn invalid_topics_are_not_created() {
     let with = |settings: &[(&str, &str)]| new_topic("new", 1, 1, settings);
     for (topic, cause) in [
         (with(&[("retention.ms", "1"), ("retention.ms", "2")]), "duplicate config keys"),
-        (with(&[(leaders, &too_long)]), "32768 is the most"),
-        (with(&[(leaders, &longest), (followers, &longest)]), "65536 is the most"),
+        (with(&[(leaders, &too_long)]), "the maximum is 32768"),
+        (with(&[(leaders, &longest), (followers, &longest)]), "the maximum for one resource is 65536"),
         (CreatableTopic { replication_factor: 1, ..placed_by_hand([(0, vec![1])]) }, "factor was not set to -1"),
         (placed_by_hand([(0, vec![1]), (0, vec![1])]), "multiple manual partition assignments"),
         (placed_by_hand([(0, vec![1]), (2, vec![1])]), "consecutive 0-based"),

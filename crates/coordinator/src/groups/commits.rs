@@ -1,12 +1,12 @@
 //! Who may commit offsets, for all kinds of groups.
 //!
-//! Most clients name topics, and do not give their ids. After a topic was deleted and created again,
-//! a member may therefore commit its position in the earlier topic, and the group would skip that
-//! many records of the new one. Such an offset is *outdated*. It is acknowledged, because after an
-//! error clients would repeat it, but not stored. If the group has no offset in the new topic, 0 is
-//! stored instead: the member may be reading the new topic already, and `auto.offset.reset=latest`
-//! would skip the rest when it gets the partition again. In a transaction an outdated offset is
-//! refused, so that the transaction is aborted.
+//! Most clients name topics, and do not give their ids. After a topic was deleted and created
+//! again, a member may therefore commit its position in the earlier topic, and the group would skip
+//! that many records of the new one. Such an offset is *outdated*. It is acknowledged, because
+//! after an error clients would repeat it, but not stored. If the group has no offset in the new
+//! topic, 0 is stored instead: the member may be reading the new topic already, and
+//! `auto.offset.reset=latest` would skip the rest when it gets the partition again. In a
+//! transaction an outdated offset is rejected, so that the transaction is aborted.
 //!
 //! Classic groups are exempt. Their members keep their partitions and reset their positions
 //! themselves, so a valid offset cannot be told from an outdated one.

@@ -1,9 +1,9 @@
 //! How often members of consumer, share and streams groups send heartbeats.
 //!
-//! Members learn of changes only from the answers, so the interval is short while a group settles
-//! and grows afterwards. It must stay longer than a heartbeat takes: Kafka's clients spin while an
-//! answer is overdue, which delays the answers of other members in the same process, and librdkafka
-//! closes its connection. A member that is late therefore gets more time.
+//! Members learn of changes only from the responses, so the interval is short while a group settles
+//! and grows afterwards. It must stay longer than a heartbeat takes: Kafka's clients spin while a
+//! response is overdue, which delays the responses of other members in the same process, and
+//! librdkafka closes its connection. A member that is late therefore gets more time.
 
 use std::time::Duration;
 

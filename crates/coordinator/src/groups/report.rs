@@ -73,7 +73,7 @@ fn classic_cause(origin: &Origin, request: &Request, before: ClassicBefore) -> O
     })
 }
 
-/// The cause of the epoch that this turn starts in a consumer, share or streams group.
+/// The cause of the epoch that this step starts in a consumer, share or streams group.
 fn epoch_cause(ctx: &EventContext<'_>, origin: &Origin, group_id: &str) -> Option<RebalanceCause> {
     if !ctx.written().iter().any(starts_epoch) || awaits_assignment(ctx.state, group_id) {
         return None;

@@ -18,7 +18,7 @@ pub struct EventContext<'a, M: Machine> {
     /// The largest record that the topic accepts, in bytes.
     pub max_record_bytes: usize,
     deferred: &'a DeferredResponses<M>,
-    /// The write that outgoing messages wait for, even if this turn writes nothing.
+    /// The write that outgoing messages wait for, even if this step writes nothing.
     judged_by: WriteId,
     pub(super) transaction: Option<TransactionalProducer>,
     pub(super) records: Vec<M::Record>,
@@ -64,32 +64,32 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.judged_by = self.deferred.last_write();
     }
 
-    /// Answers a request when the records of this turn, and all that the answer depends on, are
+    /// Answers a request when the records of this step, and all that the answer depends on, are
     /// committed.
     pub fn reply(&mut self, request: RequestId, reply: M::Reply) {
         self.outgoing.push((Outgoing::Reply(request, reply), self.judged_by));
     }
 
     /// Sends a request to another broker, under the same condition. The machine remembers that it
-    /// waits for the answer. Therefore, if the log refuses this turn's records, it is told with
+    /// waits for the answer. Therefore, if the log refuses this step's records, it is told with
     /// [`Machine::refused`].
     pub fn call(&mut self, call: M::Call) {
         self.call_if_written(call);
         self.is_ahead = true;
     }
 
-    /// Like `call`, but the machine does not rely on an answer: if the log refuses this turn's
+    /// Like `call`, but the machine does not rely on an answer: if the log refuses this step's
     /// records, the request is not sent, and a timer notices that.
     pub fn call_if_written(&mut self, call: M::Call) {
         self.outgoing.push((Outgoing::Call(call), self.judged_by));
     }
 
-    /// Tells the operator about an incident, unless the log refuses this turn's records.
+    /// Tells the operator about an incident, unless the log refuses this step's records.
     pub fn report(&mut self, incident: Incident) {
         self.incidents.push(incident);
     }
 
-    /// The records of this turn so far. The state does not have them yet.
+    /// The records of this step so far. The state does not have them yet.
     pub fn written(&self) -> &[M::Record] {
         &self.records
     }
@@ -107,7 +107,7 @@ impl<'a, M: Machine> EventContext<'a, M> {
     }
 
     /// Writes records that become valid when the producer's transaction is committed. All records
-    /// of a turn belong to the same transaction, or to none.
+    /// of a step belong to the same transaction, or to none.
     pub fn write_in_transaction(&mut self, producer: TransactionalProducer, records: Vec<M::Record>) {
         self.transaction = Some(producer);
         self.records.extend(records);

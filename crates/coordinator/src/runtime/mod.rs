@@ -6,9 +6,9 @@
 //!
 //! * Only records in the log change the state. So [`Machine::replay`] gives the same state here,
 //!   after a restart and on the next leader.
-//! * An answer, or a request to another broker, leaves the shard only when the records it depends
+//! * A response, or a request to another broker, leaves the shard only when the records it depends
 //!   on are committed.
-//! * If the log refuses a record that memory already contains, nothing is rolled back: the machine
+//! * If the log rejects a record that memory already contains, nothing is rolled back: the machine
 //!   drops what it has about that group or transactional id, and takes it from the state again.
 
 mod deadlines;

@@ -88,7 +88,7 @@ pub struct Shard<M: Machine> {
     max_record_bytes: usize,
 }
 
-/// A turn whose records are being appended.
+/// A step whose records are being appended.
 #[derive(Debug)]
 struct InFlight<M: Machine> {
     transaction: Option<TransactionalProducer>,
@@ -159,7 +159,7 @@ impl<M: Machine> Shard<M> {
         });
     }
 
-    /// Runs one turn and carries out its decisions: first the records, and when they are committed,
+    /// Runs one step and carries out its decisions: first the records, and when they are committed,
     /// the rest.
     fn run(&mut self, now: Now, effects: &mut Vec<Effect<M>>, decide: impl FnOnce(&mut M, &mut EventContext<'_, M>)) {
         assert!(self.in_flight.is_none(), "the outcome of the last append has to be the next event");
@@ -208,7 +208,7 @@ impl<M: Machine> Shard<M> {
         }
     }
 
-    /// Tells the parking and the machine that a record was applied to the state.
+    /// Tells [`DeferredResponses`] and the machine that a record was applied to the state.
     fn follow(&mut self, record: &M::Record, write: WriteId) {
         self.deferred.touch(record, write);
         self.machine.replayed(record, &mut self.deadlines);

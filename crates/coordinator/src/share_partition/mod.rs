@@ -4,10 +4,10 @@
 //! From [`start`](SharePartition::start) on, each record is available, acquired by a member, or
 //! finished. Records that are in the same state form a *span*. Members acquire available records
 //! for a limited time, and then acknowledge them. Nothing is rolled back: an acknowledgement takes
-//! effect at once, and is answered when the share coordinator has stored it. A leader that cannot
-//! store it drops the whole machine and loads it again.
+//! effect immediately, and is confirmed when the share coordinator has stored it. A leader that
+//! cannot store it drops the whole machine and loads it again.
 //!
-//! A [`KeptPartition`] says what the share coordinator has to store of it, and goes on with what
+//! A [`KeptPartition`] says what the share coordinator has to store of it, and resumes from what
 //! the last leader has stored.
 //!
 //! Time comes in as `now`. Call [`SharePartition::expire`] before anything else that depends on it.

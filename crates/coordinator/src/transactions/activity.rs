@@ -15,7 +15,7 @@ const OF_BROKERS_FROM: i16 = 4;
 
 /// How long early commits are remembered.
 const EARLY_COMMIT: Duration = Duration::from_secs(10);
-/// The minimum time between two turns for one transactional id, because a turn decides about each
+/// The minimum time between two steps for one transactional id, because a step decides about each
 /// id only once.
 const TICK: Duration = Duration::from_millis(1);
 
@@ -120,7 +120,7 @@ impl Transactions {
         self.activities.entry(id.clone()).or_default()
     }
 
-    /// Sets the id's timer to the next thing to do, after a turn has decided about it.
+    /// Sets the id's timer to the next thing to do, after a step has decided about it.
     pub(super) fn decided(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
         if let Some(activity) = self.activities.get_mut(id) {
             activity.looked_at = ctx.now.monotonic;
@@ -171,7 +171,7 @@ impl Transactions {
         activity
     }
 
-    /// Forgets the calls of a turn whose records were refused, because they were never made.
+    /// Forgets the calls of a step whose records were refused, because they were never made.
     /// Returns the requests that may have waited for them. The timer repeats calls for markers.
     pub(super) fn forget_calls(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
         let activity = self.activity(id);

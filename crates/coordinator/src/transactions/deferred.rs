@@ -90,8 +90,8 @@ impl Transactions {
         }
     }
 
-    /// Sets the timer if some deferred markers can be written. The calls get a turn of their own,
-    /// because the calls of a turn are dropped if the log refuses its records.
+    /// Sets the timer if some deferred markers can be written. The calls get a step of their own,
+    /// because the calls of a step are dropped if the log refuses its records.
     pub(super) fn schedule_deferred(&self, ctx: &mut EventContext<'_>, id: &Str, stored: &Transaction) {
         if stored.deferred.iter().any(|markers| self.image.topic(markers.topic_id).is_some()) {
             ctx.deadlines.set(ctx.now.monotonic, id, Timer::DeferredMarkers);

@@ -15,7 +15,7 @@ use super::{Call, EventContext, Record, Reply, Request, Status, Transaction, Tra
 use crate::Incident;
 use crate::runtime::Origin;
 
-/// What is stored of a transactional id, with the changes of this turn.
+/// What is stored of a transactional id, with the changes of this step.
 pub(super) type Current = Option<Arc<Transaction>>;
 
 /// A request that is being decided.

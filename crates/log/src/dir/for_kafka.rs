@@ -121,7 +121,7 @@ impl LogDirectory {
                     Ok((log, _)) => log,
                     Err(LogError::Storage(error)) => return Err(error.into()),
                     Err(error) => {
-                        tracing::warn!(partition = %name, "Kafka gets this replica unchecked: {error}");
+                        tracing::warn!(partition = %name, "handing this replica to Kafka without verifying it: {error}");
                         continue;
                     }
                 };

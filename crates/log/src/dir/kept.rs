@@ -1,8 +1,9 @@
-//! Replicas of deleted topics that can be brought back.
+//! Replicas of deleted topics that can be undeleted.
 //!
-//! A folder's name has all that the checkpoint files knew about it, so one rename keeps a replica,
-//! also on a full disk. The name has the form of a deleted replica's: Kafka and earlier releases
-//! remove such a folder, and so does everything here that removes all retired partitions.
+//! A directory's name has all that the checkpoint files knew about it, so one rename keeps a
+//! replica, also on a full disk. The name has the form of a deleted replica's: Kafka and earlier
+//! releases remove such a directory, and so does everything here that removes all retired
+//! partitions.
 
 use std::path::{Path, PathBuf};
 
@@ -70,7 +71,7 @@ impl LogDirectory {
         starts.extend(partitions.iter().map(|(name, kept)| (name.clone(), kept.log_start_offset)));
         match self.write_log_start_offsets(&starts) {
             Err(error) if error.is_out_of_space() => {
-                tracing::debug!("log starts wait for the next checkpoint: {error}")
+                tracing::debug!("log start offsets will be stored with the next checkpoint: {error}")
             }
             written => written?,
         }

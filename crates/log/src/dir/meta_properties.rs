@@ -122,14 +122,14 @@ fn parse(text: &str) -> Result<MetaProperties, String> {
     let node_id = field(id_name).ok_or_else(|| format!("it has no {id_name}, which version {version} needs"))?;
     let node_id: i32 = node_id.parse().map_err(|_| format!("{id_name} {node_id:?} is not a number"))?;
     if node_id < 0 {
-        return Err(format!("{id_name} is {node_id}, and 0 or more are ids"));
+        return Err(format!("{id_name} is {node_id}, but must not be negative"));
     }
     let directory_id = match field("directory.id") {
         Some(id) => Some(DirectoryId(id.parse().map_err(|error| format!("directory.id: {error}"))?)),
         None => None,
     };
     if directory_id == Some(DirectoryId::ZERO) {
-        return Err("its directory.id is zero, which is no id".to_owned());
+        return Err("its directory.id is zero, which is not a valid id".to_owned());
     }
     let cluster_id = field("cluster.id").filter(|id| !id.is_empty()).map(str::to_owned);
     if version == "1" && cluster_id.is_none() && directory_id.is_none() {

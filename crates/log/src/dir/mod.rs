@@ -37,8 +37,9 @@ pub enum DirectoryError {
     #[error("{} is in use by another process: stop it, or give each node its own log.dirs", path.display())]
     InUse { path: PathBuf },
     #[error(
-        "the disk has no room for the {bytes} bytes of acknowledged records in the journal: free that much and start again; \
-         the folders kept_* belong to topics that were deleted; do not remove the files raftsman-journal-*: {source}"
+        "there is not enough disk space for the {bytes} bytes of acknowledged records in the journal: free that much \
+         and start again; the directories kept_* belong to topics that were deleted; do not remove the files \
+         raftsman-journal-*: {source}"
     )]
     NoRoomForJournal { bytes: u64, source: StorageError },
     /// A file in the directory is invalid, or storage failed.

@@ -128,7 +128,9 @@ impl LogDirectory {
         match self.forget_offsets(partitions) {
             // The next checkpoint leaves the lines out. Until then the note in a new log's directory
             // overrules them.
-            Err(error) if error.is_out_of_space() => tracing::debug!("offsets of partitions stay for now: {error}"),
+            Err(error) if error.is_out_of_space() => {
+                tracing::debug!("cannot remove the checkpointed offsets of partitions yet: {error}")
+            }
             forgotten => forgotten?,
         }
         Ok(())

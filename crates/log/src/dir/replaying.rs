@@ -49,8 +49,8 @@ impl LogDirectory {
                 directory = %self.path.display(),
                 partitions = replayed.unmatched.len(),
                 %example,
-                "the journal has records of replicas that are not here; unless these were deleted or moved by the broker, \
-                 their folders lack the records of the last seconds"
+                "the journal has records of replicas that are not here; unless these were deleted or moved by the \
+                 broker, their directories lack the records of the last seconds"
             );
         }
         self.journal.remove()?;

@@ -1,5 +1,5 @@
 //! Reads a log directory without locking or changing it, also while Kafka uses it. A file that
-//! vanishes meanwhile counts as missing. Every error names its file.
+//! vanishes meanwhile is treated as missing. Every error names its file.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -89,7 +89,7 @@ impl ConversionForecast {
                 scanner.advance(message.size_in_bytes);
             }
             if let Scanned::Bad(error) = scanner.header()? {
-                bad_end = Some(format!("{} is damaged at position {}: {error}", path.display(), scanner.position()));
+                bad_end = Some(format!("{} is corrupt at position {}: {error}", path.display(), scanner.position()));
             }
             (self.bytes, self.largest_segment) = (self.bytes + length, self.largest_segment.max(length));
             Ok(())

@@ -1,4 +1,4 @@
-//! Syncs many logs at once.
+//! Runs fsync for many logs together.
 
 use std::io::{self, ErrorKind};
 use std::sync::PoisonError;
@@ -30,8 +30,8 @@ impl LogDirectory {
             Err(error) => {
                 tracing::warn!(
                     directory = %self.path.display(),
-                    "something on its volume could not be written, perhaps another program's; each log's own files are \
-                     synced until the broker restarts: {error}"
+                    "a write on this volume failed, possibly in another process; falling back to an fsync of each \
+                     log until the broker restarts: {error}"
                 );
                 self.has_volume_failed.store(true, Ordering::Release);
                 false

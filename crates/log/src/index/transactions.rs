@@ -96,7 +96,7 @@ fn read_entries(file: &dyn File, range: Range<usize>, base_offset: Offset) -> io
 }
 
 fn damaged() -> io::Error {
-    io::Error::new(ErrorKind::InvalidData, "it is damaged; restart the broker to rebuild it")
+    io::Error::new(ErrorKind::InvalidData, "it is corrupt; restart the broker to rebuild it")
 }
 
 impl TransactionIndex {

@@ -1,6 +1,6 @@
 //! The bytes of a journal file.
 //!
-//! A file is a row of frames, each at the start of a block. All numbers are big-endian.
+//! A file is a sequence of frames, each at the start of a block. All numbers are big-endian.
 //!
 //! | part | fields |
 //! |---|---|
@@ -9,7 +9,7 @@
 //! | after kind 1 | position (8), length (4), batches |
 //!
 //! The salt is a random number in the file's name and changes whenever the file is used again. So
-//! neither an old frame nor a record that imitates a frame is ever believed.
+//! neither an old frame nor a record that imitates a frame is ever replayed.
 
 use bytes::{Buf, BufMut, Bytes};
 use raftsman_records::crc32c;

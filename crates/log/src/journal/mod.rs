@@ -1,8 +1,9 @@
-//! A log directory's journal: one write makes the small appends of all its logs durable.
+//! A log directory's journal, a write-ahead log: one write makes the small appends of all its logs
+//! durable.
 //!
-//! The journal has two files. Flushes fill one, while the logs with entries in the other are synced,
-//! after which that file is used again. Nobody ever waits for room: a log that the journal refuses
-//! syncs its own files.
+//! The journal has two files. Flushes fill one, while the logs with entries in the other are
+//! synced, after which that file is used again. A flush never waits for space: a log whose entry
+//! does not fit fsyncs its own files.
 //!
 //! An entry says which bytes a segment has at which position. Whatever replaces such bytes (a
 //! truncation, a compaction, a new replica) first calls [`Journal::forget`].

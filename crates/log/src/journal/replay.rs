@@ -41,9 +41,9 @@ impl JournalContent {
             let read = read_full_at(&*file, &mut bytes, 0).context("read", &path)?;
             let (entries, end) = decode_file(generation.salt, &Bytes::from(bytes).slice(..read)).map_err(|position| {
                 let reason = format!(
-                    "it is damaged at byte {position}, and has the last records that were flushed here. Replace the log \
-                     directory by an empty one if other brokers have its replicas; otherwise remove all files named \
-                     {NAME_PREFIX}* to start without those records"
+                    "it is corrupt at byte {position}, and has the last records that were flushed here. Replace the \
+                     log directory by an empty one if other brokers have its replicas; otherwise remove all files \
+                     named {NAME_PREFIX}* to start without those records"
                 );
                 LogError::MalformedFile { path: path.clone(), reason }
             })?;

@@ -252,7 +252,7 @@ impl Log {
                 // A crash right before this leaves the same state: at the next start the index does
                 // not match the snapshot and is rebuilt.
                 Err(error) if error.is_transient() => {
-                    tracing::warn!(%error, "the next start will rebuild a compacted segment's index of aborted transactions");
+                    tracing::warn!(%error, "the next startup will rebuild a compacted segment's index of aborted transactions");
                 }
                 resealed => resealed?,
             }

@@ -8,7 +8,7 @@
 //! get that of the batch before them, normally 0. The epochs are then rebuilt from the batches.
 //!
 //! A converted segment replaces the original by one rename. Bytes that are neither a message nor a
-//! batch are copied unchanged, so that recovery decides whether they are a torn tail or damage.
+//! batch are copied unchanged, so that recovery decides whether they are a torn tail or corruption.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};

@@ -3,9 +3,9 @@
 //!
 //! The recovery point is in a file of the log directory that is written only now and then. After a
 //! truncation below it, that file would claim more than the log has, and a torn tail would look
-//! like damage to flushed data. The truncation therefore first writes `recovery-point-cap`, which
-//! limits the recovery point until the directory's file has been written again. Its second line
-//! limits the log start offset, which is in another file of that kind.
+//! like corruption of flushed data. The truncation therefore first writes `recovery-point-cap`,
+//! which limits the recovery point until the directory's file has been written again. Its second
+//! line limits the log start offset, which is in another file of that kind.
 
 use std::fmt;
 use std::path::{Path, PathBuf};

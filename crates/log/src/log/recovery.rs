@@ -255,7 +255,7 @@ impl SegmentLoader<'_> {
                 return Err(self.damage(loaded, problem.to_string()));
             }
             self.refuse_wrong_epoch(loaded)?;
-            tracing::info!(segment = %segment.path(self.storage).display(), position, %problem, "cutting off a torn tail");
+            tracing::info!(segment = %segment.path(self.storage).display(), position, %problem, "truncating an incomplete write at the end of the log");
             segment.cut_tail(self.storage, position)?;
             loaded.recovery.truncated_bytes += length - position;
         }

@@ -63,7 +63,7 @@ impl StoredBatches<'_> {
         let base_offset = header.base_offset;
         let inconsistent = |what| Err(BatchError::Inconsistent { base_offset, what });
         if !header.has_sane_offsets() || base_offset < self.expected {
-            return inconsistent("its offset does not fit its position");
+            return inconsistent("its offset does not match its position");
         }
         let epoch = self.epochs.epoch_of(header.last_offset());
         if epoch.is_some_and(|epoch| epoch != header.partition_leader_epoch) {

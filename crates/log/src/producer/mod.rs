@@ -1,5 +1,5 @@
 //! The state of idempotent and transactional producers (KIP-98): the last five batches of each, to
-//! tell a repeat from a gap, and the start of its open transaction.
+//! tell a duplicate from a gap, and the start of its open transaction.
 
 mod active;
 mod entry;

@@ -124,7 +124,7 @@ pub(crate) fn decode_snapshot(bytes: &[u8], offset: Offset) -> Result<ProducerSn
             (Some(TransactionSeal { length, crc }), decode_unreplicated(rest, offset)?)
         }
         None if trailer.is_empty() => (None, UnreplicatedTransactions::default()),
-        None => return Err("its count does not fit its length"),
+        None => return Err("its count does not match its length"),
     };
     let entries = entries.iter().map(|entry| decode_entry(entry, offset));
     let entries: Vec<_> = entries.collect::<Option<_>>().ok_or("it has batches that cannot be below its offset")?;
@@ -135,7 +135,7 @@ pub(crate) fn decode_snapshot(bytes: &[u8], offset: Offset) -> Result<ProducerSn
 
 fn decode_unreplicated(bytes: &[u8], offset: Offset) -> Result<UnreplicatedTransactions, &'static str> {
     let (entries, []) = bytes.as_chunks::<TRANSACTION_BYTES>() else {
-        return Err("its count does not fit its length");
+        return Err("its count does not match its length");
     };
     let field = |entry: &[u8; TRANSACTION_BYTES], at: usize| i64::from_be_bytes(std::array::from_fn(|i| entry[at + i]));
     let entries = entries.iter().map(|entry| (field(entry, 0), field(entry, 8))).collect();
@@ -152,7 +152,7 @@ pub fn snapshot_entries(bytes: &[u8]) -> Result<Vec<SnapshotEntry>, &'static str
 
 /// The entries, and the bytes after them.
 fn parts(bytes: &[u8]) -> Result<(Vec<SnapshotEntry>, &[u8]), &'static str> {
-    let (header, rest) = bytes.split_first_chunk::<HEADER_BYTES>().ok_or("it is cut off")?;
+    let (header, rest) = bytes.split_first_chunk::<HEADER_BYTES>().ok_or("it is truncated")?;
     if i16::from_be_bytes([header[0], header[1]]) != VERSION {
         return Err("its version is not 1");
     }
@@ -162,7 +162,7 @@ fn parts(bytes: &[u8]) -> Result<(Vec<SnapshotEntry>, &[u8]), &'static str> {
     let count = i32::from_be_bytes([header[6], header[7], header[8], header[9]]);
     let length = usize::try_from(count).ok().and_then(|count| count.checked_mul(ENTRY_BYTES));
     let split = length.and_then(|length| rest.split_at_checked(length));
-    let (entries, trailer) = split.ok_or("its count does not fit its length")?;
+    let (entries, trailer) = split.ok_or("its count does not match its length")?;
     let (entries, _) = entries.as_chunks::<ENTRY_BYTES>();
     Ok((entries.iter().map(SnapshotEntry::decode).collect(), trailer))
 }
@@ -258,6 +258,6 @@ mod tests {
         kafkas.push(0);
         let crc = crc32c(&kafkas[6..]);
         kafkas[2..6].copy_from_slice(&crc.to_be_bytes());
-        assert_eq!(decode_snapshot(&kafkas, 11), Err("its count does not fit its length"));
+        assert_eq!(decode_snapshot(&kafkas, 11), Err("its count does not match its length"));
     }
 }

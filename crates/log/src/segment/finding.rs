@@ -220,7 +220,7 @@ impl Segment {
                     Some((unplaced, false)) => unplaced,
                     _ => position,
                 };
-                let what = "its offset does not fit its position";
+                let what = "its offset does not match its position";
                 return damaged(suspect, BatchError::Inconsistent { base_offset: header.base_offset, what });
             }
             if header.last_offset() >= offset {

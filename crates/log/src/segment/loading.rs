@@ -63,7 +63,7 @@ impl Segment {
             let indexed = scanner.seek_indexed(base_offset + i64::from(last.relative_offset))?;
             position = scanner.position();
             if !indexed.is_some_and(|header| segment.is_covered_by(time_index.last(), &header)) {
-                tracing::warn!(segment = %path.display(), "rebuilding an index that does not fit its segment");
+                tracing::warn!(segment = %path.display(), "rebuilding an index that does not match its segment");
                 return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
             }
             known_from_here.first_offset = None;
@@ -77,7 +77,7 @@ impl Segment {
         // The time index of a sealed segment ends with its largest timestamp.
         let is_stale = is_sealed && indexed_timestamp.is_some_and(|indexed| segment.max_timestamp > indexed);
         if end.problem.is_none() && (is_stale || !segment.newest_time_entry_fits(storage, &*file)?) {
-            tracing::warn!(segment = %path.display(), "rebuilding a time index that does not fit its segment");
+            tracing::warn!(segment = %path.display(), "rebuilding a time index that does not match its segment");
             return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
         }
         Ok((segment, end, next_offset))

@@ -1,4 +1,4 @@
-//! ACLs, by which the [`Authorizer`](crate::Authorizer) judges.
+//! The ACLs that the [`Authorizer`](crate::Authorizer) evaluates.
 //!
 //! Reading order: `rights` (operations and resources), `entry` (one ACL), `set` (all ACLs of an
 //! image, indexed by `by_name`), `refusal`.

@@ -1,4 +1,4 @@
-//! A refusal, and the words with which the log explains it.
+//! An authorization denial, and its explanation in the log.
 
 use std::borrow::Cow;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! The terms of Kafka's ACLs, with their numbers in requests and records.
+//! Kafka's ACL operations and resource types, with their codes in requests and records.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! What logins are checked against: SCRAM credentials (KIP-554) and delegation tokens (KIP-48).
+//! Stored credentials: SCRAM credentials (KIP-554) and delegation tokens (KIP-48).
 
 use std::sync::Arc;
 

@@ -29,7 +29,7 @@ const HTTP2_PREFACE_BYTES: usize = 24;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// The first bytes are HTTP/2's preface.
-    #[error("HTTP/2 spoken to a listener of Kafka's protocol; only the inter-broker listener takes it")]
+    #[error("HTTP/2 on a Kafka listener; only the inter-broker listener accepts it")]
     Http2Preface,
     #[error("TLS on a port without TLS: the client's security.protocol does not match this listener's")]
     Tls,
@@ -45,7 +45,7 @@ pub enum FrameError {
         limit: usize,
     },
     /// Too short for a request header.
-    #[error("a request of {0} bytes is too short to be one")]
+    #[error("a request of {0} bytes is too short to be valid")]
     TooShort(i32),
 }
 

@@ -62,15 +62,16 @@ pub(crate) enum End {
     Client,
     #[error("a first request was not complete after {0:?}")]
     FirstRequest(Duration),
-    #[error("nothing came within {0:?} of connecting, and more than half of max.connections are taken")]
+    #[error("no data arrived within {0:?} of connecting, and more than half of max.connections are in use")]
     Silent(Duration),
     #[error(
-        "max.connections or max.connections.per.ip is reached, and what room is left is for brokers alone; or the address exceeds connection_creation_rate"
+        "max.connections or max.connections.per.ip is reached, and the remaining connections are reserved for \
+         brokers; or the address exceeds connection_creation_rate"
     )]
     Full,
-    #[error("the byte budget is spent, and answers were not taken for {STALLED_WHEN_SPENT:?}")]
+    #[error("the memory budget is exhausted, and the client has read no responses for {STALLED_WHEN_SPENT:?}")]
     Stalled,
-    #[error("a request stood still half sent")]
+    #[error("the client stalled in the middle of a request")]
     HalfSent,
     #[error("idle for {0:?}")]
     Idle(Duration),
@@ -279,7 +280,8 @@ impl Connection {
                     return true;
                 }
                 Err(FrameError::TooLong { length, limit }) if !self.identity.is_known() => {
-                    let why = format!("{length} bytes before the login exceed sasl.server.max.receive.size ({limit})");
+                    let why =
+                        format!("{length} bytes before authentication exceed sasl.server.max.receive.size ({limit})");
                     self.end(CloseReason::because(why).into());
                     return true;
                 }

@@ -1,8 +1,8 @@
-//! Resolves names and opens sockets, so that a name without an answer holds up no other.
+//! Resolves host names and opens sockets. A slow DNS lookup does not delay other names.
 //!
-//! The system's resolver blocks a thread for seconds when it has no answer, the runtimes have two
-//! to four such threads, and a dead node is dialled many times a second. So each name has at most
-//! one lookup at a time, on its own thread, and the addresses known from before are used meanwhile.
+//! The system's resolver blocks a thread for seconds when it gets no response, the runtimes have
+//! two to four such threads, and a dead node is dialled many times a second. So each name has at
+//! most one lookup at a time, on its own thread, and the cached addresses are used meanwhile.
 
 use std::collections::HashMap;
 use std::io;

@@ -63,7 +63,7 @@ impl HttpClient {
         let uri: Uri = url.parse().map_err(|_| NO_URL)?;
         let authority = uri.authority().filter(|authority| !authority.host().is_empty()).ok_or(NO_URL)?;
         if authority.as_str().contains('@') {
-            return Err("the URL must not contain a name and a password".to_owned());
+            return Err("the URL must not contain a username and a password".to_owned());
         }
         if authority.port().is_none() && authority.as_str().trim_end_matches(':') != authority.host() {
             return Err("the URL's port must be a number up to 65535".to_owned());

@@ -118,8 +118,10 @@ impl Login {
         if answer.error_code != ErrorCode::None.code() {
             let served = answer.mechanisms.iter().map(Str::as_ref).collect::<Vec<&str>>().join(", ");
             return Err(refused(match served.is_empty() {
-                true => "the listener asks for no login: use a security.protocol without SASL".to_owned(),
-                false => format!("the broker does not take SASL/{mechanism}, but {served}"),
+                true => {
+                    "the listener does not use SASL authentication: use a security.protocol without SASL".to_owned()
+                }
+                false => format!("the broker does not enable SASL/{mechanism}, only {served}"),
             }));
         }
         loop {
@@ -142,7 +144,7 @@ impl Login {
             tokens.replace_soon();
         }
         let name = self.user_name();
-        refused(format!("the broker refuses the login of {}: {why}", name.as_deref().unwrap_or("this token")))
+        refused(format!("the broker rejected the authentication of {}: {why}", name.as_deref().unwrap_or("this token")))
     }
 }
 

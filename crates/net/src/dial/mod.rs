@@ -112,13 +112,14 @@ pub fn connector(
         let security = security.clone();
         Box::pin(async move {
             let (Some(host), Some(port)) = (uri.host(), uri.port_u16()) else {
-                return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("{uri} is no address")));
+                return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("{uri} is not a valid address")));
             };
             let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
             let mut stream = DIALER.connect_in_time(&host, port).await?;
             if !matches!(security, Security::Plaintext) {
                 let establishing = HANDSHAKES.run(async move { security.establish(stream, &host, port).await });
-                let late = |_| io::Error::new(io::ErrorKind::TimedOut, "no answer to the handshake or the login");
+                let late =
+                    |_| io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake or SASL authentication timed out");
                 stream = timeout(LOGIN_TIMEOUT, establishing).await.map_err(late)??;
             }
             Ok(TokioIo::new(Liveness::new(stream, silence_limit)))

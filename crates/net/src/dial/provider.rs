@@ -1,4 +1,4 @@
-//! Asks an OAuth provider for its keys or for a token, over HTTP/1.1. A file can stand in for it.
+//! Fetches signing keys (JWKS) or a token from an OAuth provider, over HTTP/1.1 or from a file.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -110,7 +110,7 @@ impl Provider {
             return Ok(body);
         }
         let code = TokenRequest::error_in(&body).map(|code| format!(" ({code})")).unwrap_or_default();
-        let why = format!("it answers {status}{code}");
+        let why = format!("it responded with {status}{code}");
         let is_passing =
             status.is_server_error() || [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status);
         Err(if is_passing { self.unavailable(why) } else { self.unusable(why) })
@@ -124,7 +124,7 @@ impl Provider {
     {
         let attempts = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-            let runtime = runtime.map_err(|error| format!("no runtime to ask {self}: {error}"))?;
+            let runtime = runtime.map_err(|error| format!("cannot start a runtime for requests to {self}: {error}"))?;
             let backoff = Backoff { initial: self.timeouts.backoff.max(Duration::from_millis(1)), max: Duration::MAX };
             let (began, mut pause) = (Instant::now(), backoff.initial);
             loop {
@@ -136,12 +136,12 @@ impl Provider {
                 if error.is_final || left.is_zero() {
                     return Err(error.text);
                 }
-                tracing::warn!("the start waits up to {} ms more for {error}", left.as_millis());
+                tracing::warn!("startup waits up to {} ms more for {error}", left.as_millis());
                 runtime.block_on(async { sleep(pause.min(left)).await });
                 pause = backoff.after(pause);
             }
         };
-        std::thread::scope(|scope| scope.spawn(attempts).join()).map_err(|_| format!("asking {self} has panicked"))?
+        std::thread::scope(|scope| scope.spawn(attempts).join()).map_err(|_| format!("a request to {self} panicked"))?
     }
 }
 

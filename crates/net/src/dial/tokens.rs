@@ -1,5 +1,5 @@
-//! A client's OAuth token. All its connections share it, and it is fetched again when a login needs
-//! it late in its life.
+//! A client's OAuth token, shared by all its connections. It is refreshed when a connection
+//! authenticates close to its expiry.
 
 use std::io;
 use std::sync::Arc;

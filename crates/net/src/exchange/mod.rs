@@ -1,4 +1,4 @@
-//! The client's side of Kafka's protocol: sends requests and matches their answers.
+//! The client's side of Kafka's protocol: sends requests and matches their responses.
 //!
 //! An [`Exchange`] has one request at a time and needs no task. A [`PipelinedExchange`] is shared
 //! by many callers. Both use `wire` for frames and correlation ids.
@@ -46,7 +46,7 @@ impl Exchange {
         let mut buffer = BytesMut::with_capacity(512);
         let answer = read_frame(&mut self.stream, &mut buffer, self.answer_bytes_max).await?;
         if !buffer.is_empty() {
-            return Err(ExchangeError::invalid("an answer without a request"));
+            return Err(ExchangeError::invalid("a response without a request"));
         }
         decode::<R>(answer, version, correlation_id)
     }

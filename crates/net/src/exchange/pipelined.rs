@@ -75,7 +75,8 @@ impl PipelinedExchange {
         let (reply, answer) = oneshot::channel();
         let exchange = async {
             let correlation_id = self.send(request, version, Some(reply)).await?;
-            let frame = answer.await.map_err(|_| self.failure_or("closed by the other end before it answered"))?;
+            let frame =
+                answer.await.map_err(|_| self.failure_or("the peer closed the connection before responding"))?;
             let decoded = decode::<R>(frame, version, correlation_id);
             if matches!(decoded, Err(ExchangeError::Io(_))) {
                 self.close();
@@ -84,7 +85,7 @@ impl PipelinedExchange {
         };
         tokio::time::timeout(timeout, exchange).await.unwrap_or_else(|_| {
             self.close();
-            let why = format!("no answer to {} within {} ms", R::KEY.name(), timeout.as_millis());
+            let why = format!("no response to {} within {} ms", R::KEY.name(), timeout.as_millis());
             Err(io::Error::new(io::ErrorKind::TimedOut, why).into())
         })
     }

@@ -1,4 +1,4 @@
-//! Lets a login use a connection between the requests of its callers.
+//! SASL re-authentication between the requests on a connection.
 
 use std::io;
 

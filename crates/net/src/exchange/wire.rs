@@ -65,7 +65,7 @@ impl Encoder {
 
 pub(super) fn decode<R: Request>(frame: Bytes, version: i16, expected_id: i32) -> Result<R::Response, ExchangeError> {
     let (correlation_id, response) = decode_response::<R>(frame, version)?;
-    if correlation_id == expected_id { Ok(response) } else { Err(ExchangeError::invalid("an answer out of order")) }
+    if correlation_id == expected_id { Ok(response) } else { Err(ExchangeError::invalid("a response out of order")) }
 }
 
 pub(super) async fn write_frame(socket: &mut (impl AsyncWrite + Unpin), frame: Frame) -> io::Result<()> {
@@ -92,7 +92,7 @@ pub(super) async fn read_frame(
     }
     let length = buffer.get_u32() as usize;
     if length > bytes_max {
-        let why = format!("the other side does not speak Kafka's protocol, or its answer is too long ({length} bytes)");
+        let why = format!("the peer does not speak Kafka's protocol, or its response is too long ({length} bytes)");
         return Err(io::Error::new(io::ErrorKind::InvalidData, why));
     }
     fill(socket, buffer, length).await?;

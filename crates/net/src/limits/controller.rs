@@ -83,7 +83,7 @@ impl ControllerLimiter {
         let permit = match self.for_all.clone().try_acquire_owned() {
             Ok(permit) => permit,
             // Known addresses use the reserved connections last, so that these are free when
-            // strangers hold all others.
+            // untrusted clients hold all others.
             Err(_) if is_known => self.for_known.clone().try_acquire_owned().ok()?,
             Err(_) => return None,
         };
@@ -122,19 +122,20 @@ mod tests {
     #[test]
     fn no_address_takes_all_connections() {
         let limiter = limiter_of(32);
-        let stranger = take_all(&limiter, address(1));
-        assert_eq!(stranger.len(), 12);
+        let untrusted_client = take_all(&limiter, address(1));
+        assert_eq!(untrusted_client.len(), 12);
         assert_eq!(take_all(&limiter, address(2)).len(), 12);
-        drop(stranger);
+        drop(untrusted_client);
         assert_eq!(take_all(&limiter, address(1)).len(), 12, "places come back");
     }
 
     #[test]
-    fn strangers_of_many_addresses_leave_a_quarter_to_known_ones() {
+    fn untrusted_clients_of_many_addresses_leave_a_quarter_to_known_ones() {
         let limiter = limiter_of(32);
         limiter.know([address(100), address(101)]);
-        let strangers: Vec<ControllerPermit> = (1..50).filter_map(|last| limiter.admit(address(last))).collect();
-        assert_eq!(strangers.len(), 24);
+        let untrusted_clients: Vec<ControllerPermit> =
+            (1..50).filter_map(|last| limiter.admit(address(last))).collect();
+        assert_eq!(untrusted_clients.len(), 24);
         let _voter = limiter.admit("::ffff:192.0.2.100".parse().unwrap()).expect("a known address");
         assert_eq!(take_all(&limiter, address(101)).len(), 7, "and no more than there are");
     }

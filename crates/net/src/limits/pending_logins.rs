@@ -65,9 +65,9 @@ pub(crate) struct LoginDeadline {
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Overdue {
-    #[error("handshake and login were not complete after {0:?}")]
+    #[error("handshake and authentication were not complete after {0:?}")]
     Late(Duration),
-    #[error("too many connections have not logged in, and this was the oldest")]
+    #[error("too many connections are unauthenticated, and this was the oldest")]
     Displaced,
 }
 

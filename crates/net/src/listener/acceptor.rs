@@ -89,7 +89,7 @@ impl Acceptor {
             match open::<P>(socket).and_then(|stream| protocol.serve(stream, Arc::new(peer), permit)) {
                 Ok(ControlFlow::Continue(())) => {}
                 Ok(ControlFlow::Break(())) => return,
-                Err(error) => tracing::debug!(%address, "a connection ended at once: {error}"),
+                Err(error) => tracing::debug!(%address, "a connection closed immediately: {error}"),
             }
         }
     }
@@ -130,7 +130,7 @@ impl Acceptor {
         }
         // A new socket has room for the answer, so this does not wait.
         if let Err(error) = socket.into_std().and_then(|mut socket| socket.write_all(refusal.answer)) {
-            tracing::debug!(%address, "a refused connection had ended already: {error}");
+            tracing::debug!(%address, "a rejected connection had ended already: {error}");
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A connection over the quota waits in its own task, so other addresses are not delayed. If its
 //! address is still over the quota then, it is closed. On the inter-broker listener it may be a
-//! broker's, and gets one of the places that only brokers can keep.
+//! broker's, and gets one of the slots that are reserved for brokers.
 
 use std::io;
 use std::net::IpAddr;
@@ -22,7 +22,7 @@ use crate::threads::NetworkThreads;
 
 const TOO_FAST: Refusal = Refusal {
     answer: &[],
-    log: |listener, address| tracing::info!(%address, %listener, "refused: connection_creation_rate is exceeded"),
+    log: |listener, address| tracing::info!(%address, %listener, "rejected: connection_creation_rate is exceeded"),
 };
 
 #[derive(Clone)]
@@ -75,8 +75,8 @@ impl<P: Protocol<Permit = ConnectionPermit>> AddressRate<P> {
         };
         match admitted.map(|permit| self.inner.serve(stream, peer, permit)) {
             Ok(Ok(_)) => {}
-            Ok(Err(error)) => tracing::debug!(%client, "a connection ended while it was held back: {error}"),
-            Err(_) => tracing::debug!(%client, "refused a connection that was held back"),
+            Ok(Err(error)) => tracing::debug!(%client, "a connection ended while it was throttled: {error}"),
+            Err(_) => tracing::debug!(%client, "rejected a throttled connection"),
         }
     }
 

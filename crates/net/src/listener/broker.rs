@@ -20,7 +20,7 @@ use crate::threads::serve::{Http2, ListenerState};
 
 const TOO_MANY: Refusal = Refusal {
     answer: &[],
-    log: |listener, address| tracing::info!(%address, %listener, "refused: max.connections.per.ip is reached"),
+    log: |listener, address| tracing::info!(%address, %listener, "rejected: max.connections.per.ip is reached"),
 };
 
 /// Serves a listener until the threads are stopped. All listeners of a broker share the threads,

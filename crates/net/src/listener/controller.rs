@@ -43,7 +43,7 @@ const TOO_MANY: Refusal = Refusal {
         tracing::warn!(
             target: "raftsman_controller::service::accept",
             %address,
-            "the controller's listener has no place for another connection of this address: who holds them?"
+            "rejected: the controller listener's connection limit for this address is reached"
         );
     },
 };
@@ -145,7 +145,7 @@ impl Servers {
         match listener.accept(stream, peer, ConnectionPermit::counted_elsewhere(Box::new(permit))) {
             // The threads end only with the controller.
             Ok(accepted) => drop(threads.assign(accepted)),
-            Err(error) => tracing::debug!(%address, "a connection ended at once: {error}"),
+            Err(error) => tracing::debug!(%address, "a connection closed immediately: {error}"),
         }
     }
 }

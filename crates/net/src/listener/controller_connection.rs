@@ -62,7 +62,7 @@ impl AsyncRead for GrpcConnection {
         if read.is_pending() {
             // The timer also wakes a task that waits for bytes.
             ready!(beginning.until.as_mut().poll(cx));
-            return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "HTTP/2 was not begun in time")));
+            return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the HTTP/2 handshake timed out")));
         }
         beginning.missing_bytes = beginning.missing_bytes.saturating_sub(buf.filled().len() - before);
         if beginning.missing_bytes == 0 {

@@ -1,4 +1,4 @@
-//! The audit log's lines about logins.
+//! Audit log entries for authentication.
 
 use std::net::IpAddr;
 
@@ -7,7 +7,7 @@ use raftsman_sasl::Identity;
 use crate::log_rate::SharedLogLimiter;
 
 const TARGET: &str = "raftsman_audit::login";
-/// Strangers cause failures at will, so only this many are logged in each period.
+/// Untrusted clients cause failures at will, so only this many are logged in each period.
 const FAILURES_MAX: u32 = 100;
 /// Limit for a text that a client has chosen.
 const SHOWN_CHARACTERS_MAX: usize = 300;

@@ -126,7 +126,7 @@ impl Authenticator {
         let what = key.map_or("a request", ApiKey::name);
         match &self.session {
             Some(Session { ends: Some(ends), .. }) if *ends <= now => Err(CloseReason::because(format!(
-                "{what} after the session's end (connections.max.reauth.ms, or the end of its token)"
+                "{what} after the session expired (connections.max.reauth.ms, or token expiry)"
             ))),
             Some(_) => Ok(()),
             None => Err(CloseReason::because(format!(
@@ -140,7 +140,7 @@ impl Authenticator {
         self.stage = Stage::Refused;
         let answer = ApiVersionsResponse { error_code: ErrorCode::IllegalSaslState.code(), ..Default::default() };
         let answer = encode(ApiKey::ApiVersions, &header, &answer)?;
-        Ok(Step::Refuse(Some(answer), CloseReason::because("ApiVersions between SaslHandshake and the login's end")))
+        Ok(Step::Refuse(Some(answer), CloseReason::because("ApiVersions during SASL authentication")))
     }
 
     fn handshake(&mut self, frame: Bytes) -> Result<Step, CloseReason> {
@@ -157,7 +157,10 @@ impl Authenticator {
         let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Refused), chosen) {
             // A refusal would be final for the client. Without an answer it tries again.
             (Stage::Begins, Some(Mechanism::OauthBearer)) if self.server.awaits_keys() => {
-                return Ok(Step::Refuse(None, CloseReason::because("the OAuth provider's keys are not there yet")));
+                return Ok(Step::Refuse(
+                    None,
+                    CloseReason::because("the OAuth provider's signing keys (JWKS) are not loaded yet"),
+                ));
             }
             (Stage::Begins, Some(mechanism)) => {
                 let is_bare = header.api_version < TOKENS_AS_REQUESTS_FROM;
@@ -168,7 +171,7 @@ impl Authenticator {
                 let names = names().collect::<Vec<_>>().join(" or ");
                 (ErrorCode::UnsupportedSaslMechanism, format!("wrong SASL mechanism: set sasl.mechanism to {names}"))
             }
-            _ => (ErrorCode::IllegalSaslState, "a second SaslHandshake during a login".to_owned()),
+            _ => (ErrorCode::IllegalSaslState, "a second SaslHandshake during authentication".to_owned()),
         };
         self.server.log.failed(self.attempt(&request.mechanism), None, &reason);
         Ok(Step::Refuse(Some(answer(error)?), CloseReason::because(reason)))
@@ -279,5 +282,5 @@ fn decode<M: Message>(frame: Bytes) -> Result<(RequestHeader, M), CloseReason> {
 
 fn encode<M: Message>(key: ApiKey, header: &RequestHeader, response: &M) -> Result<Frame, CloseReason> {
     encode_response(key, header.api_version, header.correlation_id, response)
-        .map_err(|error| CloseReason::because(format!("the {key} answer cannot be written: {error}")))
+        .map_err(|error| CloseReason::because(format!("the {key} response cannot be encoded: {error}")))
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use raftsman_sasl::{
-    Credentials, Identity, Mechanism, ScramUsers, ServerLogin, ServerStep, Surroundings, TokenRules, Verifier,
+    AuthContext, Credentials, Identity, Mechanism, ScramUsers, ServerLogin, ServerStep, TokenRules, Verifier,
 };
 use tokio::sync::Semaphore;
 
@@ -35,7 +35,7 @@ pub struct SaslSettings {
 }
 
 impl SaslSettings {
-    /// Enough for every mechanism, and little enough to allow it to thousands of strangers.
+    /// Enough for every mechanism, and little enough to allow it to thousands of untrusted clients.
     pub const MAX_RECEIVE_BYTES: usize = 32 << 10;
 
     /// PLAIN with these names and passwords.
@@ -159,8 +159,8 @@ impl SaslServer {
 
     pub(super) fn step(&self, login: ServerLogin, message: &[u8]) -> ServerStep {
         let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
-        let around = Surroundings { credentials: self.credentials(), keys: &keys, now: wall_time() };
-        let step = login.step(message, &self.verifier, around, &mut rand::rng());
+        let context = AuthContext { credentials: self.credentials(), keys: &keys, now: wall_time() };
+        let step = login.step(message, &self.verifier, context, &mut rand::rng());
         if let (ServerStep::BadToken { is_key_unknown: true, .. }, Some(keys)) = (&step, &self.keys) {
             keys.refetch();
         }

@@ -1,4 +1,4 @@
-//! The keys with which an OAuth provider signs its tokens, kept current by a thread of their own.
+//! An OAuth provider's signing keys (JWKS), refreshed by a dedicated thread.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +34,7 @@ impl SigningKeys {
     pub fn start(source: KeySource) -> Result<SigningKeys, String> {
         let first = match source.provider.at_start(|| source.fetch()) {
             Err(why) if !source.is_required => {
-                tracing::warn!("nobody can log in with OAUTHBEARER until there are keys from {why}");
+                tracing::warn!("OAUTHBEARER authentication fails until signing keys (JWKS) are loaded from {why}");
                 None
             }
             first => Some(first?),
@@ -84,7 +84,7 @@ impl KeySource {
                     Duration::ZERO
                 }
                 Err(error) => {
-                    tracing::warn!("OAuth tokens are checked with the keys from before: {error}");
+                    tracing::warn!("OAuth tokens are verified with the cached signing keys: {error}");
                     Duration::ZERO
                 }
             };

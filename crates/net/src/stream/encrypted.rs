@@ -64,8 +64,8 @@ impl Encrypted {
                 Some(why) => refusal(why),
                 None => io::Error::new(
                     error.kind(),
-                    "the other side has closed the connection during the TLS handshake: it is a port without TLS, \
-                     or its node is stopping",
+                    "the peer has closed the connection during the TLS handshake: it is a port without TLS, or its \
+                     node is stopping",
                 ),
             }),
         }

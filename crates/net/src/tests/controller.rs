@@ -181,14 +181,14 @@ async fn single_bytes_do_not_extend_the_deadline() {
 #[tokio::test]
 async fn a_voter_connects_while_unknown_addresses_hold_all_other_places() {
     let address = listen(few_places());
-    let mut strangers = Vec::new();
+    let mut untrusted_clients = Vec::new();
     for last in 2..8 {
-        strangers.push(connect([127, 0, 0, last], address).await);
+        untrusted_clients.push(connect([127, 0, 0, last], address).await);
     }
     until_hung_up_on(&mut connect([127, 0, 0, 8], address).await).await;
     let mut voter = Peer::begin(connect(VOTER, address).await).await.expect("a place is kept for voters");
 
-    drop(strangers);
+    drop(untrusted_clients);
     let coming_again = async { while Peer::begin(connect([127, 0, 0, 8], address).await).await.is_none() {} };
     timeout(LIMIT, coming_again).await.expect("places come back");
     assert!(voter.is_served().await);
@@ -197,15 +197,15 @@ async fn a_voter_connects_while_unknown_addresses_hold_all_other_places() {
 #[tokio::test]
 async fn one_address_does_not_keep_the_others_out() {
     let address = listen(few_places());
-    let mut strangers = Vec::new();
+    let mut untrusted_clients = Vec::new();
     for _ in 0..3 {
-        strangers.push(connect([127, 0, 0, 2], address).await);
+        untrusted_clients.push(connect([127, 0, 0, 2], address).await);
     }
     until_hung_up_on(&mut connect([127, 0, 0, 2], address).await).await;
     // The address of this broker is not known yet.
     let mut broker = Peer::begin(connect([127, 0, 0, 3], address).await).await.expect("its address has places");
     assert!(broker.is_served().await);
-    assert!(strangers.iter().all(is_open), "open connections stay");
+    assert!(untrusted_clients.iter().all(is_open), "open connections stay");
 }
 
 #[tokio::test]

@@ -6,8 +6,8 @@ mod exchange;
 mod logins;
 mod quotas;
 mod sasl;
-mod strangers;
 mod tls;
+mod untrusted_clients;
 
 use std::collections::VecDeque;
 use std::io::{Read, Write};

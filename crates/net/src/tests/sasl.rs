@@ -60,7 +60,7 @@ fn a_client_is_served_once_it_has_authenticated() {
     let answer = authenticate(&mut socket, "\0alice\0secret");
     assert_eq!((answer.error_code, answer.session_lifetime_ms), (0, 0));
     assert!(is_served(&mut socket));
-    assert!(!is_served(&mut net.connect()), "a stranger is not served");
+    assert!(!is_served(&mut net.connect()), "an untrusted client is not served");
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn old_clients_send_bare_tokens() {
 }
 
 #[test]
-fn strangers_may_not_send_much() {
+fn untrusted_clients_may_not_send_much() {
     let net = listener();
     let mut socket = net.connect();
     let _ = socket.write_all(&frame_of(&[0; 2000]).into_contiguous());

@@ -261,8 +261,8 @@ async fn a_closed_controller_serves_grpc_only_to_nodes_that_it_knows() {
             Some(http_body_util::BodyExt::collect(answer.into_body()).await.unwrap().to_bytes())
         };
         assert_eq!(principal_at(address.port(), &good).await.unwrap(), principal);
-        for stranger in [Security::Plaintext, keys.client(None, None)] {
-            assert_eq!(ask(channel(stranger)).await, None);
+        for anonymous in [Security::Plaintext, keys.client(None, None)] {
+            assert_eq!(ask(channel(anonymous)).await, None);
         }
         let known = channel(good);
         assert_eq!(ask(known.clone()).await.unwrap(), principal);
@@ -293,8 +293,8 @@ async fn an_http_route_knows_the_certificate_of_its_caller() {
         stream.read_to_end(&mut answer).await.map(|_| String::from_utf8_lossy(&answer).into_owned())
     };
     assert!(ask(keys.client(Some(&keys.issue("bob")), None)).await.unwrap().ends_with("User:CN=bob IsEncrypted(true)"));
-    for stranger in [Security::Plaintext, keys.client(None, None)] {
-        assert!(!ask(stranger).await.unwrap_or_default().contains("User:"));
+    for anonymous in [Security::Plaintext, keys.client(None, None)] {
+        assert!(!ask(anonymous).await.unwrap_or_default().contains("User:"));
     }
 
     // Handshakes and typed passwords need the threads for handshakes.

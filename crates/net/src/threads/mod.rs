@@ -141,7 +141,7 @@ impl NetworkThreads {
         let fresh = match NetworkThread::start(index, &self.shared) {
             Ok(fresh) => fresh,
             Err(error) => {
-                return tracing::error!("network thread {index} stands still and cannot be replaced: {error}");
+                return tracing::error!("network thread {index} is stalled and cannot be replaced: {error}");
             }
         };
         let old = std::mem::replace(place, fresh);
@@ -151,10 +151,7 @@ impl NetworkThreads {
         }
         drop(threads);
         let connections = old.sockets.hang_up();
-        tracing::warn!(
-            connections,
-            "network thread {index} stands still: another takes its place, its clients come back"
-        );
+        tracing::warn!(connections, "network thread {index} is stalled: replacing it; its clients will reconnect");
     }
 
     /// Closes all connections and ends the threads. Blocks until they have ended, except for
@@ -166,7 +163,7 @@ impl NetworkThreads {
         }
         for thread in threads {
             if thread.thread.join().is_err() {
-                tracing::error!("a network thread ended by a panic");
+                tracing::error!("a network thread panicked");
             }
         }
     }

@@ -36,14 +36,14 @@ pub(super) fn decompress(packed: impl Read, limit: usize) -> io::Result<Vec<u8>>
     let read = decoder.by_ref().take(limit as u64 + 1).read_to_end(&mut plain)?;
     if read <= limit {
         // The decoder treats truncated data as the end. Only `finish` reports it.
-        decoder.finish().1.map_err(|_| io::Error::other("the frame is cut off"))?;
+        decoder.finish().1.map_err(|_| io::Error::other("the frame is truncated"))?;
     }
     Ok(plain)
 }
 
 /// Like [`decompress`], for message format 0. Like Kafka, ignores the header checksum.
 pub(super) fn decompress_magic_0(packed: &[u8], limit: usize) -> io::Result<Vec<u8>> {
-    let at = checksum_at(packed).ok_or_else(|| io::Error::other("the frame's header is cut off"))?;
+    let at = checksum_at(packed).ok_or_else(|| io::Error::other("the frame's header is truncated"))?;
     let mut header = packed[..=at].to_vec();
     header[at] = checksum(&packed[MAGIC_BYTES..at]);
     decompress(header.chain(&packed[at + 1..]), limit)

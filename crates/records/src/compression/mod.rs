@@ -69,7 +69,7 @@ pub enum CompressionError {
     #[error("{codec} data is corrupt: {reason}")]
     Corrupt { codec: &'static str, reason: String },
     /// The output exceeds the limit, which may be an attack or a limit that is too low.
-    #[error("{codec} data unpacks to more than {limit} bytes")]
+    #[error("{codec} data decompresses to more than {limit} bytes")]
     TooLarge {
         codec: &'static str,
         /// The limit in bytes.

@@ -34,11 +34,11 @@ pub(super) fn decompress(packed: &[u8], limit: usize) -> Result<Bytes, Compressi
         decompress_raw(packed, limit, &mut plain)?;
         return Ok(Bytes::from(plain));
     }
-    let mut rest = packed.get(XERIAL_HEADER_BYTES..).ok_or_else(|| corrupt("the xerial header is cut off"))?;
+    let mut rest = packed.get(XERIAL_HEADER_BYTES..).ok_or_else(|| corrupt("the xerial header is truncated"))?;
     while !rest.is_empty() {
-        let (length, after) = rest.split_first_chunk::<4>().ok_or_else(|| corrupt("a block length is cut off"))?;
+        let (length, after) = rest.split_first_chunk::<4>().ok_or_else(|| corrupt("a block length is truncated"))?;
         let length = u32::from_be_bytes(*length) as usize;
-        let block = after.get(..length).ok_or_else(|| corrupt("a block is cut off"))?;
+        let block = after.get(..length).ok_or_else(|| corrupt("a block is truncated"))?;
         decompress_raw(block, limit, &mut plain)?;
         rest = &after[length..];
     }

@@ -74,7 +74,7 @@ impl StoredMessage {
             // zstd is newer than these formats (KIP-110).
             return Err(BatchError::UnknownCodec(codec.id()));
         }
-        let packed = self.value.as_ref().ok_or_else(|| malformed("a wrapper around nothing"))?;
+        let packed = self.value.as_ref().ok_or_else(|| malformed("an empty wrapper message"))?;
         let mut rest = decompress_legacy(codec, self.magic, packed, max_decompressed_bytes)?;
         let mut records = Vec::new();
         while !rest.is_empty() {
@@ -85,14 +85,14 @@ impl StoredMessage {
             rest.advance(record.size_in_bytes);
             records.push(record);
         }
-        let last = records.last().ok_or_else(|| malformed("a wrapper around nothing"))?.offset;
+        let last = records.last().ok_or_else(|| malformed("an empty wrapper message"))?.offset;
         // Offsets in a wrapper of format 1 are relative (KIP-31). A few producers set the wrapper's
         // own offset to 0.
         let base = match (self.magic, self.offset) {
             (0, _) | (_, 0) => 0,
             (_, offset) if offset < last => return Err(malformed("a wrapper's records reach past its offset")),
             (_, offset) => {
-                offset.checked_sub(last).ok_or_else(|| malformed("a wrapper's last record at no offset there is"))?
+                offset.checked_sub(last).ok_or_else(|| malformed("a wrapper's last record has an invalid offset"))?
             }
         };
         for record in &mut records {
@@ -131,7 +131,7 @@ impl StoredMessage {
         let mut body = BytesMut::new();
         for record in &records {
             let delta = record.offset.checked_sub(first.offset).and_then(|delta| i32::try_from(delta).ok());
-            let disorder = BatchError::Inconsistent { base_offset: first.offset, what: "its offsets do not rise" };
+            let disorder = BatchError::Inconsistent { base_offset: first.offset, what: "its offsets do not increase" };
             header.last_offset_delta = delta.filter(|delta| *delta > header.last_offset_delta).ok_or(disorder)?;
             header.max_timestamp = header.max_timestamp.max(record.timestamp);
             let deltas = (record.timestamp.wrapping_sub(first.timestamp), header.last_offset_delta);

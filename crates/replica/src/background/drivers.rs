@@ -113,7 +113,7 @@ impl Drivers for Threads {
     fn join(&self) {
         for thread in self.threads.lock().drain(..) {
             if thread.join().is_err() {
-                tracing::error!("a background thread of the replicas panicked: its work stopped then");
+                tracing::error!("a background thread of the replica manager panicked and has stopped");
             }
         }
     }

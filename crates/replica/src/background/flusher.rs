@@ -74,7 +74,7 @@ impl FlushRound {
                 journalled.for_each(|(partition, ticket)| partition.journalled(ticket, &commit, directory));
             }
             Err(error) if error.is_transient() => {
-                tracing::debug!(directory = %directory.path.display(), "the logs sync their own files: {error}");
+                tracing::debug!(directory = %directory.path.display(), "falling back to an fsync of each log: {error}");
                 let ticket = |partition: Arc<Partition>| Some((partition.begin_sync(directory).ok()??, partition));
                 let tickets = journalled.filter_map(|(partition, _)| ticket(partition));
                 self.tickets.extend(tickets.map(|(ticket, partition)| (partition, ticket)));

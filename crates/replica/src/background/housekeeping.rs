@@ -124,10 +124,11 @@ impl Housekeeping {
         }
         self.reported_answer = last_answer;
         let cause = match core.contact.is_behind() {
-            true => "taking in new metadata lasts longer than a session",
-            false => "no controller has answered within a session",
+            true => "applying new metadata takes longer than the session timeout",
+            false => "no controller has responded within the session timeout",
         };
-        tracing::warn!(broker = %core.me(), "{cause}: leaders here go on while all who could replace them follow; retention and compaction are paused");
+        tracing::warn!(broker = %core.me(), "{cause}: leaders on this broker continue while all eligible replicas follow them; retention and \
+             compaction are paused");
     }
 
     /// Distributes the follower quota that has accrued among the streams with throttled

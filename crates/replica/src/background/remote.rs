@@ -1,4 +1,4 @@
-//! The task that runs the work on the bucket. A broker without a bucket has none.
+//! The task that drives object storage. It runs only if a bucket is configured.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -95,7 +95,7 @@ impl WriteBehind {
 
     fn journal_failed(&self, error: &LogError) {
         if error.is_transient() {
-            tracing::debug!(directory = %self.directory.path.display(), "the journal has to wait: {error}");
+            tracing::debug!(directory = %self.directory.path.display(), "journal maintenance is postponed: {error}");
             self.postpone();
         } else {
             self.directory.fail(&self.core, error);

@@ -1,8 +1,8 @@
-//! What consumers have not read yet: how many records, and how old the first of them is.
+//! Consumer lag: the number of unconsumed records, and the age of the oldest one.
 //!
 //! The number comes from the replica's state. The age needs the record's timestamp. It comes from
 //! the recent records in memory, from an earlier lookup of the same record, or from the log's files
-//! if they are in the page cache. Any other timestamp is read from the disk after the answer, for
+//! if they are in the page cache. Any other timestamp is read from the disk after the response, for
 //! the next request.
 
 mod remote;
@@ -100,7 +100,7 @@ impl ReplicaManager {
                 }
             }
         };
-        tokio::task::spawn_blocking(|| contain("measuring the lag of groups", measure));
+        tokio::task::spawn_blocking(|| contain("measuring consumer lag", measure));
         // Without an answer the broker is stopping, or measuring has panicked.
         answered.await.unwrap_or(nothing)
     }

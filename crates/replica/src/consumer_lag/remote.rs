@@ -25,11 +25,11 @@ pub(super) async fn ask(
     match tokio::time::timeout(TIMEOUT, request(core, address, positions)).await {
         Ok(Ok(unread)) if unread.len() == positions.len() => unread,
         Ok(Ok(unread)) => {
-            tracing::debug!(%leader, "answered {} of {} questions about lag", unread.len(), positions.len());
+            tracing::debug!(%leader, "the leader reported consumer lag for {} of {} positions", unread.len(), positions.len());
             nothing
         }
         Ok(Err(status)) => {
-            tracing::debug!(%leader, "does not say how far consumers are behind: {status}");
+            tracing::debug!(%leader, "cannot get consumer lag from the leader: {status}");
             nothing
         }
         Err(_) => nothing,

@@ -83,6 +83,6 @@ pub enum IsrChangeFailure {
     #[error("the controller did not accept the request: {0}")]
     NotTaken(String),
     /// The request may have taken effect, or may still do so.
-    #[error("the controller did not answer: {0}")]
+    #[error("the controller did not respond: {0}")]
     Unknown(String),
 }

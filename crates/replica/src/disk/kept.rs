@@ -1,4 +1,4 @@
-//! The replicas of deleted topics that a log directory keeps, so that the topics can be brought back.
+//! The replicas of deleted topics that a log directory keeps, so that the topics can be undeleted.
 
 use std::collections::BTreeMap;
 
@@ -71,7 +71,8 @@ impl KeptReplicas {
             directory = %files.path().display(),
             %topic_id,
             replicas = topic.len(),
-            "the disk needs the room of a deleted topic's files: only other brokers can bring these replicas back"
+            "removing a deleted topic's files to free disk space: these replicas can now be undeleted only from \
+             other brokers"
         );
         give_up(files, retired, &topic);
         self.given_up.lock().extend(topic.iter().map(|kept| kept.at));

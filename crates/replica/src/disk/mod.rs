@@ -1,4 +1,4 @@
-//! The parts of a log directory that know no replica.
+//! The parts of a log directory that do not depend on replicas.
 
 pub(crate) mod flush_queue;
 pub(crate) mod kept;

@@ -35,7 +35,7 @@ impl RetiredReplicas {
         let is_due = |due: MonotonicTime| now.is_none_or(|now| due <= now);
         let Some(next) = self.waiting.lock().first().filter(|(due, _)| is_due(*due)).cloned() else { return false };
         let is_done = files.remove_retired(&next.1, FILES_AT_ONCE).unwrap_or_else(|error| {
-            tracing::warn!(path = %next.1.display(), "cannot remove a deleted replica, the next start tries again: {error}");
+            tracing::warn!(path = %next.1.display(), "cannot remove a deleted replica, the next startup tries again: {error}");
             true
         });
         if is_done {

@@ -131,8 +131,8 @@ impl DiskSpace {
             (true, _) => tracing::error!(
                 %directory,
                 free_bytes,
-                "the disk is full up to its reserve: produce requests are refused until there is space; free some, for \
-                 example by a shorter retention.ms"
+                "the disk is full up to its reserve: produce requests are rejected until there is space; free some, \
+                 for example by a shorter retention.ms"
             ),
             (false, SpaceLevel::Sufficient) => {
                 tracing::info!(%directory, free_bytes, "the disk has space again: produce requests are accepted")

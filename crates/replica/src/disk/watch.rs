@@ -122,11 +122,11 @@ impl DiskWatch {
             if stalled {
                 tracing::warn!(
                     %directory,
-                    "the disk has not answered for {waited:?}: this broker asks to be fenced until it does, so that other \
-                     replicas take over"
+                    "the disk has not responded for {waited:?}: this broker asks to be fenced until it does, so that \
+                     other replicas take over"
                 );
             } else {
-                tracing::info!(%directory, "the disk answers again");
+                tracing::info!(%directory, "the disk responds again");
             }
         }
         stalled

@@ -1,4 +1,4 @@
-//! What this broker's leaders may tell clients while no controller answers.
+//! What this broker's leaders may tell clients while no controller responds.
 
 use std::sync::Arc;
 use std::time::Instant;

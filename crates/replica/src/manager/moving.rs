@@ -20,7 +20,7 @@ pub enum MoveReplicaError {
     UnknownDirectory(String),
     #[error("the log directory {0} has failed")]
     Offline(String),
-    #[error("the disk of {0} has no room for the replica")]
+    #[error("the disk of {0} does not have enough space for the replica")]
     Full(String),
     #[error("the log directory {0} is cordoned")]
     Cordoned(String),
@@ -181,7 +181,7 @@ impl Replicas {
                 tracing::info!(
                     partition = %copy.name(),
                     to = %copy.directory().path.display(),
-                    "ended the replica's move to another log directory"
+                    "cancelled the replica's move to another log directory"
                 );
             }
         }

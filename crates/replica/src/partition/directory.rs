@@ -163,8 +163,8 @@ impl Directory {
         if self.open_files_log.lock().admit(core.now()).is_some() {
             tracing::error!(
                 directory = %self.path.display(),
-                "too many files are open, so operations that need another one are refused or postponed; raise the process's \
-                 limit of open files: {error}"
+                "too many files are open, so operations that need another one are rejected or postponed; raise the \
+                 process's limit of open files: {error}"
             );
         }
     }

@@ -259,7 +259,7 @@ impl Partition {
         records: Bytes,
     ) -> Vec<FollowerEvent> {
         if let Err(reason) = check(&records, leader_epoch) {
-            tracing::error!(partition = %self.name(), "refusing records from the leader, and asking for them again: {reason}");
+            tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {reason}");
             return vec![FollowerEvent::AppendRefused];
         }
         if !self.directory().has_space(records.len(), false) {
@@ -306,7 +306,7 @@ impl Partition {
                 Vec::new()
             }
             Err(error) => {
-                tracing::error!(partition = %self.name(), "refusing records from the leader, and asking for them again: {error}");
+                tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {error}");
                 vec![FollowerEvent::AppendRefused]
             }
         }

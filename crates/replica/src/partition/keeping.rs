@@ -1,4 +1,4 @@
-//! Completes the files of a replica that has ended, so that its topic can be brought back.
+//! Completes the files of a deleted replica, so that its topic can be undeleted.
 
 use raftsman_log::dir::KeptPartition;
 use raftsman_log::{FlushTicket, LogError};

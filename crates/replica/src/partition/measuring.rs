@@ -74,7 +74,7 @@ impl Partition {
     /// Only logs the error. A consumer that reads the record gets it too, and that read handles the
     /// failure.
     fn no_time(&self, offset: Offset, error: &ReadError) -> Option<i64> {
-        tracing::debug!(partition = %self.name(), offset, "no time of a record for metrics: {error}");
+        tracing::debug!(partition = %self.name(), offset, "cannot read a record's timestamp for metrics: {error}");
         None
     }
 }

@@ -66,7 +66,7 @@ pub(crate) enum CopyError {
     #[error("the replica cannot be read: {0}")]
     Source(String),
     /// The copy was removed.
-    #[error("the move was ended")]
+    #[error("the move was cancelled")]
     Ended,
     #[error("the disk of {} is full", .0.display())]
     Full(PathBuf),

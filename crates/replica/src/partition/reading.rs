@@ -200,7 +200,8 @@ impl Partition {
             ReadError::Damaged { .. } => {
                 tracing::error!(
                     partition = %self.name(),
-                    "a batch is damaged; to copy the replica again, stop the broker, move the partition's directory away and start it: {error}"
+                    "a batch is corrupt; to copy the replica again, stop the broker, move the partition's directory \
+                     away and start it: {error}"
                 );
                 FetchError::Damaged
             }
@@ -209,7 +210,7 @@ impl Partition {
                 FetchError::TooManyOpenFiles
             }
             ReadError::Storage(error) if error.is_damage() => {
-                tracing::error!(partition = %self.name(), "a file of the log is damaged: {error}");
+                tracing::error!(partition = %self.name(), "a file of the log is corrupt: {error}");
                 FetchError::Damaged
             }
             ReadError::Storage(_) => {

@@ -1,4 +1,4 @@
-//! Whether a leader may answer clients, and how certain it is that it still leads.
+//! Whether a leader may serve clients, and how certain it is that it still leads.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Empties the folders in the bucket of topics that are gone for good. Only a folder that the metadata
-//! names as abandoned is touched: an unknown topic id is never a reason to delete.
+//! Deletes the objects of permanently deleted topics. Only a key prefix that the metadata marks as
+//! abandoned is touched: an unknown topic id is never a reason to delete.
 
 use raftsman_tiering::{Bucket, BucketError, Folder};
 use raftsman_types::TopicId;
@@ -35,9 +35,9 @@ impl ReplicaManager {
                 Err(error) => Err(error),
             };
             match outcome {
-                Ok(objects) => tracing::info!(%topic_id, objects, "removed a deleted topic from the bucket"),
+                Ok(objects) => tracing::info!(%topic_id, objects, "removed a deleted topic from object storage"),
                 Err(error) => {
-                    tracing::warn!(%topic_id, "a deleted topic stays in the bucket until the next try: {error}");
+                    tracing::warn!(%topic_id, "a deleted topic stays in object storage until the next attempt: {error}");
                     break;
                 }
             }

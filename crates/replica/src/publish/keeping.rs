@@ -1,8 +1,8 @@
-//! Keeps the replicas of deleted topics, and opens them again when a topic is brought back.
+//! Keeps the replicas of deleted topics, and opens them again when a topic is undeleted.
 //!
-//! The metadata names the brokers that hold all records of a deleted partition. A holder without the
-//! files reports that. If the topic comes back first, it does not create an empty replica while the
-//! metadata relies on it.
+//! The metadata names the brokers that hold all records of a deleted partition. A holder without
+//! the files reports that. If the topic is undeleted first, it does not create an empty replica
+//! while the metadata relies on it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -159,7 +159,7 @@ impl ReplicaManager {
             Err(LogError::Storage(error)) => return directory.fail(core, &error),
             Err(error) => error.to_string(),
         };
-        tracing::error!(partition = %name, "the kept replica is damaged and will be copied from its leader: {damage}");
+        tracing::error!(partition = %name, "the kept replica is corrupt and will be copied from its leader: {damage}");
         directory.set_strays_aside(core, &[path]);
     }
 

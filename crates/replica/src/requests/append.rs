@@ -91,7 +91,7 @@ pub enum AppendError {
     #[error("a newer instance of the producer has written: {0}")]
     InvalidProducerEpoch(String),
     /// The transaction was ended after the batch was found to belong to it. Nothing was written.
-    #[error("the transaction ended while the batch was on its way")]
+    #[error("the transaction ended while the batch was in flight")]
     TransactionEnded,
     /// The producer's state is not known here, and the batch does not start a sequence.
     #[error("unknown producer: {0}")]

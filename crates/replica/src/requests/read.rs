@@ -113,7 +113,7 @@ pub enum FetchError {
     #[error("the leader is new and does not know the high watermark yet")]
     OffsetNotAvailable,
     /// The stored batch is not what was written. The broker's log says where it is and what to do.
-    #[error("the stored batch is damaged")]
+    #[error("the stored batch is corrupt")]
     Damaged,
     /// The broker cannot open the log's files because too many are open.
     #[error("the broker has too many open files: retry")]
@@ -122,9 +122,9 @@ pub enum FetchError {
     #[error("the partition's log directory is offline")]
     Storage,
     /// The broker's log has the error.
-    #[error("the records cannot be read from the bucket now: retry")]
+    #[error("the records cannot be read from object storage now: retry")]
     Bucket,
-    #[error("the bucket did not answer in time")]
+    #[error("the request to object storage timed out")]
     BucketTimedOut,
     /// The broker's log has the location of the panic.
     #[error("reading the records ended in a panic, which is a bug in Raftsman")]

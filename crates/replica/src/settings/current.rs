@@ -1,4 +1,5 @@
-//! The only source of settings that delete, and the proof that they may be acted on.
+//! The only source of retention and compaction settings, with the proof that they are current
+//! enough to delete data.
 
 use std::collections::HashMap;
 use std::ops::Deref;

@@ -4,7 +4,7 @@
 //! Some are, or may be, in a log directory that has failed (KIP-858). They stay offline, because
 //! new, empty replicas in another directory would silently replace what the failed one holds.
 //! Others are lost from a directory that works, or were never created. New, empty replicas could be
-//! elected as leaders. So while the metadata counts on these replicas they are not created, and the
+//! elected as leaders. So while the metadata relies on these replicas they are not created, and the
 //! broker registers again without them.
 
 use std::cell::LazyCell;

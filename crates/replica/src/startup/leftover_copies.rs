@@ -1,5 +1,5 @@
-//! Copies found at start-up, left by moves that were under way or that a crash interrupted between
-//! their two final renames. The copies have the same names as in Kafka.
+//! Copies found at start-up, left by moves that were in progress or that a crash interrupted
+//! between their two final renames. The copies have the same names as in Kafka.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -51,7 +51,7 @@ impl Replicas {
         if is_superseded || Arc::ptr_eq(replica.directory(), copy.directory()) {
             return self.discard(&copy, Some(&replica));
         }
-        tracing::info!(partition = %replica.name(), to = %copy.directory().path.display(), "the replica's move to another log directory goes on");
+        tracing::info!(partition = %replica.name(), to = %copy.directory().path.display(), "resuming the replica's move to another log directory");
         copy.set_settings(&Arc::new(replica.settings_for_copy()));
         replica.set_copied(true);
         self.begin_move(replica, copy, to);

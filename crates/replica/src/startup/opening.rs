@@ -150,7 +150,7 @@ impl Opening<'_> {
             tracing::warn!(
                 partition = %found.name,
                 bytes = recovery.truncated_bytes,
-                "removed the damaged end of the log; none of it had been flushed"
+                "removed the corrupt end of the log; none of it had been flushed"
             );
         }
         Ok(log)
@@ -196,7 +196,7 @@ impl Opening<'_> {
             true => tracing::error!(partition = %found.name, "the replica cannot be used: {error}"),
             false => tracing::error!(
                 partition = %found.name,
-                "the replica is damaged and will be copied from its leader: {error}"
+                "the replica is corrupt and will be copied from its leader: {error}"
             ),
         }
         let damaged = DamagedReplica { directory: Arc::clone(self.directory), path: found.path.clone(), is_intact };

@@ -333,7 +333,7 @@ pub(crate) fn close(inner: &Replicas) -> bool {
             Err(error) if error.is_transient() => {
                 tracing::warn!(
                     directory = %directory.path.display(),
-                    "cannot close all logs, so the next start will check their ends: {error}"
+                    "cannot close all logs, so the next startup will check their ends: {error}"
                 );
                 false
             }
@@ -349,7 +349,8 @@ pub(crate) fn close(inner: &Replicas) -> bool {
             && match directory.files.mark_clean_shutdown(mark) {
                 Ok(()) => true,
                 Err(error) => {
-                    tracing::error!(directory = %directory.path.display(), "cannot mark the directory as cleanly closed, so the next start will check its logs: {error}");
+                    tracing::error!(directory = %directory.path.display(), "cannot mark the directory as cleanly closed, so the next startup will check its logs: \
+                         {error}");
                     false
                 }
             };

@@ -55,7 +55,7 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         match ended {
             StreamEnd::Superseded => {}
             StreamEnd::Refused(status) => {
-                core.connection_lost(stream.leader, &format!("it refuses this broker: {}", status.message()));
+                core.connection_lost(stream.leader, &format!("it rejects this broker: {}", status.message()));
                 backoff = policy.max;
             }
             StreamEnd::Broken(reason) => {
@@ -130,7 +130,7 @@ async fn connect(
     match replied {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(ended(status)),
-        Err(_) => Err(StreamEnd::Broken("it did not answer in time".to_owned())),
+        Err(_) => Err(StreamEnd::Broken("it did not respond in time".to_owned())),
     }
 }
 

@@ -155,7 +155,7 @@ fn changes_of_many_isrs_are_logged_in_one_line_with_their_cause() {
     broker.clock.0.fetch_add(31_000, Ordering::Relaxed);
     broker.change(|image| change_each(image, 7..8, |state| state.isr = ids(&[1])));
     let line = "broker 2 left the in-sync replicas of 1 partition (many-7): it has not caught up for \
-                replica.lag.time.max.ms; fewer than min.insync.replicas are left, so acks=all is refused";
+                replica.lag.time.max.ms; fewer than min.insync.replicas are left, so acks=all is rejected";
     assert_eq!(lines(&broker), [line]);
 }
 

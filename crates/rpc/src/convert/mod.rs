@@ -53,7 +53,7 @@ pub enum ConvertError {
     #[error("field {field} cannot be {value}")]
     OutOfRange { field: &'static str, value: i64 },
     /// The bytes are not a protobuf message.
-    #[error("the bytes are no {what}: {reason}")]
+    #[error("the bytes are not a valid {what}: {reason}")]
     Undecodable {
         /// The name of the expected message.
         what: &'static str,

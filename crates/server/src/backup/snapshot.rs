@@ -77,7 +77,7 @@ fn without_secret(record: MetadataRecord) -> Option<MetadataRecord> {
 
 fn decode(bytes: &Bytes) -> Result<Snapshot, String> {
     let rest = bytes.strip_prefix(&FORMAT).ok_or("its format is unknown to this version")?;
-    let (crc, body) = rest.split_first_chunk().ok_or("it is cut off")?;
+    let (crc, body) = rest.split_first_chunk().ok_or("it is truncated")?;
     if u32::from_be_bytes(*crc) != crc32c(body) {
         return Err("its checksum does not match".to_owned());
     }

@@ -54,7 +54,7 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
         }
         match (&outcome, is_failing) {
             (Err(error), false) => tracing::error!(
-                "backups of the metadata fail, and are tried again: {error}. Until one succeeds, expired objects stay in \
+                "backups of the metadata fail, and are retried: {error}. Until one succeeds, expired objects stay in \
                  the bucket"
             ),
             (Ok(()), true) => tracing::info!("backups of the metadata succeed again"),

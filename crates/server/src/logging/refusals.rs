@@ -1,4 +1,4 @@
-//! Writes the authorizer's refusals to the audit log, at a bounded rate.
+//! Writes authorization denials to the audit log, at a bounded rate.
 
 use std::hash::{BuildHasher, RandomState};
 use std::mem::discriminant;

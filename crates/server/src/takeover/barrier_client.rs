@@ -1,4 +1,5 @@
-//! Repeats a node's report to all controllers, and returns what they tell it to do.
+//! The client of the takeover barrier: repeats a node's report to all controllers, and returns
+//! their decision.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -55,7 +56,7 @@ pub(super) struct BarrierClient {
 }
 
 impl BarrierClient {
-    /// Reports to the controllers of the settings and to `further` ones. A controller also has a chair,
+    /// Reports to the controllers of the settings and to `further` ones. A controller also serves the barrier,
     /// and its listener.
     pub fn begin(
         config: &ServerConfig,
@@ -180,7 +181,8 @@ fn remote(
     address: &str,
     security: &Security,
 ) -> Result<impl Fn(Report) -> futures::future::BoxFuture<'static, Result<Verdict, String>> + use<>, TakeoverError> {
-    let endpoint = endpoint(address).map_err(|error| TakeoverError(format!("{address} is no address: {error}")))?;
+    let endpoint =
+        endpoint(address).map_err(|error| TakeoverError(format!("{address} is not a valid address: {error}")))?;
     let channel = endpoint.connect_with_connector_lazy(connector(SILENCE_LIMIT, security.clone()));
     let client = TakeoverClient::new(channel).max_decoding_message_size(wire::VERDICT_BYTES_MAX);
     Ok(move |report: Report| -> futures::future::BoxFuture<'static, _> {

@@ -1,4 +1,5 @@
-//! A controller's answers to the reports of all nodes, its own included.
+//! The gRPC service of the takeover barrier: a controller's responses to the reports of all nodes,
+//! its own included.
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -100,7 +100,8 @@ impl CheckReport {
                     .push(format!("this user cannot write {path_text}: run Raftsman as user {owner}"));
             } else if owner != rustix::process::geteuid().as_raw() {
                 self.summary.push(format!(
-                    "{path_text} belongs to user {owner}. Run Raftsman as Kafka's user or as root, for the way back."
+                    "{path_text} belongs to user {owner}. Run Raftsman as Kafka's user or as root, so that a \
+                     rollback is possible."
                 ));
             }
         }
@@ -150,13 +151,13 @@ impl CheckReport {
         let (old, needed, path) = (forecast.bytes, forecast.needed_bytes(), directory.display());
         let old_messages = "messages from before Kafka 0.11";
         if old > 0 {
-            self.comes_along.push(format!("bytes of {old_messages} in {path}, which the start converts: {old}"));
+            self.comes_along.push(format!("bytes of {old_messages} in {path}, converted at startup: {old}"));
         }
         let free = RealFs::new().space(directory).map_err(TakeoverError::at(directory))?.free;
         let obstacles = &mut self.findings.obstacles;
         if free < needed {
             obstacles.push(format!(
-                "converting the {old_messages} takes {needed} bytes in {path}, and {free} are free: make room"
+                "converting the {old_messages} takes {needed} bytes in {path}, and {free} are free: free disk space"
             ));
         }
         obstacles.extend(forecast.problems.iter().map(|problem| {
@@ -187,7 +188,7 @@ impl CheckReport {
         Ok(readable)
     }
 
-    /// Asks a meeting that only this node attends.
+    /// Evaluates a barrier with only this node's report.
     fn check_agreement(&mut self, config: &ServerConfig, image: &MetadataImage, kafka: &KafkaMetadata, report: Report) {
         let mut barrier = Barrier::new(report.clone(), node::voters(config, kafka), image, Some(kafka.clone()), None);
         let nodes: Vec<String> = barrier.required().map(|id| id.to_string()).collect();
@@ -205,13 +206,13 @@ fn expect_kafka(directories: &NodeDirectories) -> Result<Owner, TakeoverError> {
     Err(TakeoverError(match directories.owner()? {
         Owner::Kafka => return Ok(Owner::Kafka),
         Owner::Raftsman if kafka_log::exists(&folder) || directories.has_raftsman_log() => {
-            "this node is Raftsman's already".into()
+            "this node already belongs to Raftsman".into()
         }
         Owner::Raftsman => {
             format!("{} has no metadata log of Kafka: check log.dirs and metadata.log.dir", folder.display())
         }
         Owner::Arriving => "the takeover has begun: start Raftsman on all nodes".into(),
-        Owner::Leaving => "the way back has begun: finish it with raftsman takeover --back on all nodes".into(),
+        Owner::Leaving => "the rollback has begun: finish it with raftsman takeover --back on all nodes".into(),
     }))
 }
 
@@ -220,18 +221,14 @@ impl fmt::Display for CheckReport {
         self.summary.iter().try_for_each(|line| writeln!(f, "{line}"))?;
         let sections = [
             ("Comes along", &self.comes_along),
-            ("Does not come along, or has no effect", &self.findings.losses),
+            ("Not migrated, or without effect", &self.findings.losses),
             ("Defaults that differ", &self.defaults),
-            ("Stands in the way", &self.findings.obstacles),
+            ("Blockers", &self.findings.obstacles),
         ];
         for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
             writeln!(f, "\n{title}:")?;
             lines.iter().try_for_each(|line| writeln!(f, "  - {line}"))?;
         }
-        f.write_str(if self.has_obstacles() {
-            "\nNot ready for a takeover."
-        } else {
-            "\nNothing stands in the way on this node."
-        })
+        f.write_str(if self.has_obstacles() { "\nNot ready for a takeover." } else { "\nNo blockers on this node." })
     }
 }

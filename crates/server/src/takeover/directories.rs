@@ -1,4 +1,5 @@
-//! Finds out whose a node's directories are, locks them, and marks them for one side.
+//! Determines whether a node's directories belong to Kafka or Raftsman, locks them, and marks their
+//! owner.
 //!
 //! The mark is in `meta.properties`. That of `metadata.log.dir` is written first and removed last,
 //! because Kafka does not start without this directory.

@@ -1,4 +1,4 @@
-//! The part of a node's start that takes it over from Kafka. No log is opened before it has ended.
+//! Migrates a node from Kafka during startup, before any log is opened.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -53,14 +53,14 @@ impl FromKafka {
             Owner::Raftsman => return Ok(None),
             Owner::Leaving => {
                 return Err(TakeoverError::of(
-                    "this node is on its way back to Kafka: finish that with raftsman takeover --back on all nodes; \
-                     afterwards either Kafka or Raftsman starts",
+                    "a rollback to Kafka is in progress on this node: finish it with raftsman takeover --back on all \
+                     nodes; afterwards either Kafka or Raftsman starts",
                 ));
             }
             Owner::Kafka if directories.has_raftsman_log() => {
                 return Err(TakeoverError(format!(
-                    "{} has the metadata of both Kafka and Raftsman: if Kafka ran last, move its folders store and \
-                     snapshots away; otherwise its files",
+                    "{} has the metadata of both Kafka and Raftsman: if Kafka ran last, move its directories store \
+                     and snapshots away; otherwise its files",
                     directories.metadata_folder().display()
                 )));
             }
@@ -208,8 +208,8 @@ impl FromKafka {
         }
         if kafka.position.epoch >= export_position(&MetadataImage { origin, ..MetadataImage::default() }).epoch {
             return Err(TakeoverError(format!(
-                "the controller at {address} has the metadata from before this cluster went back to Kafka: stop it, and \
-                 run raftsman takeover --back on all nodes"
+                "the controller at {address} has the metadata from before this cluster was rolled back to Kafka: \
+                 stop it, and run raftsman takeover --back on all nodes"
             )));
         }
         if running.has_acls && config.authorizer.is_none() {

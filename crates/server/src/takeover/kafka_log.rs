@@ -1,4 +1,4 @@
-//! Kafka's files in `__cluster_metadata-0`. Raftsman's own are in folders there.
+//! Kafka's files in `__cluster_metadata-0`. Raftsman's own are in directories there.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, ErrorKind, Write};
@@ -62,13 +62,17 @@ pub(super) fn read(folder: &Path, end: SegmentEnd) -> Result<KafkaMetadata, Take
         let end = if index + 1 == segments.len() { end } else { SegmentEnd::Whole };
         let torn = read_file(path, |file| reader.read_segment(file, end))?;
         if torn > 0 {
-            tracing::warn!("takeover: the last {torn} bytes of {} are no whole batch, and are ignored", path.display());
+            tracing::warn!(
+                "takeover: the last {torn} bytes of {} are an incomplete batch, and are ignored",
+                path.display()
+            );
         }
     }
     let metadata = reader.finish();
     match segments.last() {
         Some((base_offset, path)) if *base_offset > metadata.position.end_offset => Err(TakeoverError(format!(
-            "Kafka's metadata file {} begins at offset {base_offset}, but those before it end at {}: one is missing or cut off",
+            "Kafka's metadata file {} begins at offset {base_offset}, but those before it end at {}: one is missing \
+             or truncated",
             path.display(),
             metadata.position.end_offset
         ))),

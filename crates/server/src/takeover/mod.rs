@@ -1,9 +1,9 @@
-//! Takes a node over from Apache Kafka, and gives it back. The rules are in the crate `takeover`; here
-//! are its files and connections.
+//! Migrates a node from Apache Kafka in place, and rolls it back. The rules are in the crate
+//! `takeover`; this module does the I/O.
 //!
-//! Reading order: `directories` (whose they are, and their marks), `kafka_log` (Kafka's metadata
-//! files), `barrier_client` (reports to the controllers), `barrier_service` (a controller's answers), then `from_kafka`,
-//! `to_kafka` and `check`, one for each command.
+//! Reading order: `directories` (ownership and marks), `kafka_log` (Kafka's metadata files),
+//! `barrier_client` (reports to the controllers), `barrier_service` (a controller's responses),
+//! then `from_kafka`, `to_kafka` and `check`, one for each command.
 
 mod barrier_client;
 mod barrier_service;

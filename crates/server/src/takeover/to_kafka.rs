@@ -1,4 +1,4 @@
-//! `raftsman takeover --back`: gives a stopped node back to Kafka, together with all others.
+//! `raftsman takeover --back`: rolls a stopped node back to Kafka, together with all others.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -71,7 +71,7 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
         stage = match barrier_client.next((stage == Stage::Done).then_some(CONFIRMATION))? {
             Some(Instruction::Claim) => claim(&mut directories, &cluster_id)?,
             Some(Instruction::Store(KafkaSnapshot { file_name, content })) => {
-                let no_snapshot = || TakeoverError(format!("a controller sent {file_name:?}, which is no snapshot"));
+                let no_snapshot = || TakeoverError(format!("a controller sent {file_name:?}, which is not a snapshot"));
                 let position = *stored.insert(Position::of_snapshot(&file_name).ok_or_else(no_snapshot)?);
                 leave(&mut directories, &cluster_id, Some((position, &content)))?
             }
@@ -121,7 +121,7 @@ fn barrier_service(
         let (image, _) = node::import(config, report, kafka);
         let is_lost = owner == Owner::Raftsman;
         let obstacle =
-            is_lost.then(|| "no voter has the cluster's metadata: put a controller's metadata log back".to_owned());
+            is_lost.then(|| "no voter has the cluster's metadata: restore a controller's metadata log".to_owned());
         let barrier = Barrier::new(report.clone(), node::voters(config, kafka), &image, None, obstacle);
         return Ok(BarrierService::new(barrier, image, None));
     };

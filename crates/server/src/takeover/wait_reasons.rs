@@ -1,4 +1,4 @@
-//! Tells the operator whom a node waits for.
+//! Explains in the log which nodes a takeover is waiting for.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -56,11 +56,13 @@ impl WaitReasons {
                 "Stop Kafka and start Raftsman on all nodes. Nothing has changed here, so Kafka can be started again instead"
             }
             (Direction::FromKafka, _) => "Start Raftsman on all nodes",
-            (Direction::ToKafka, Stage::Done) => "This node is Kafka's already, and only tells the others so",
+            (Direction::ToKafka, Stage::Done) => {
+                "This node is already rolled back, and only reports that to the others"
+            }
             (Direction::ToKafka, _) => "Stop Raftsman and run this command on all nodes",
         };
         format!(
-            "takeover: waiting for {whom}{}. {advice}. To give up a node that is gone, set takeover.without=ID on all \
+            "takeover: waiting for {whom}{}. {advice}. To exclude a lost node, set takeover.without=ID on all \
              controllers",
             absent.collect::<String>()
         )

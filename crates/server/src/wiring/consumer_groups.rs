@@ -59,7 +59,7 @@ fn assignors(settings: &Settings) -> Vec<Assignor> {
         match Assignor::from_name(&short) {
             Some(assignor) if !assignors.contains(&assignor) => assignors.push(assignor),
             Some(_) => {}
-            None => tracing::warn!("{KEY}: {name} is left out, because there are only uniform and range"),
+            None => tracing::warn!("{KEY}: {name} is ignored, because only uniform and range are supported"),
         }
     }
     if assignors.is_empty() { Assignor::ALL.to_vec() } else { assignors }

@@ -86,7 +86,7 @@ impl Barrier {
             ));
         }
         if report.direction != self.own.direction {
-            return Decision::Defer(format!("controller {}, which goes the other way", self.node_id));
+            return Decision::Defer(format!("controller {}, which migrates in the opposite direction", self.node_id));
         }
         if node_id == self.node_id {
             // It may also come over the network, and late.
@@ -135,8 +135,8 @@ impl Barrier {
         }
         if self.voters.difference(without).count() * 2 <= self.voters.len() {
             return Some(Decision::Stop(format!(
-                "takeover.without of controller {id} gives up half of the voters {} or more, and only a majority has all \
-                 metadata: bring more of them back",
+                "takeover.without of controller {id} excludes half of the voters {} or more, and only a majority has \
+                 all metadata: bring more of them back",
                 listed(&self.voters, NAMED_MAX)
             )));
         }
@@ -172,8 +172,8 @@ impl Barrier {
         }
         if report.position > kafka.position {
             return Some(format!(
-                "the metadata of node {node} ends at {}, but that of all voters at {} or before: put the controllers' \
-                 newest metadata back, or let Kafka run and stop once more",
+                "the metadata of node {node} ends at {}, but that of all voters at {} or before: restore the \
+                 controllers' newest metadata, or let Kafka run and stop once more",
                 report.position, kafka.position
             ));
         }

@@ -70,8 +70,8 @@ impl Report {
         });
         Some(listed(named, NAMED_MAX)).filter(|named| !named.is_empty()).map(|named| {
             format!(
-                "node {} has replicas that are newer than Kafka's metadata: {named}; put the controllers' newest metadata \
-                 back, or move folders of deleted topics away",
+                "node {} has replicas that are newer than Kafka's metadata: {named}; restore the controllers' newest \
+                 metadata, or move directories of deleted topics away",
                 self.node_id
             )
         })

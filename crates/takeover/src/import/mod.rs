@@ -77,7 +77,7 @@ struct Import {
 impl Import {
     fn add(&mut self, record: MetadataRecord) {
         if let Err(broken) = self.image.try_replay_record(&record) {
-            self.refuse(format!("Kafka's metadata contradicts itself ({broken}): mend that under Kafka"));
+            self.refuse(format!("Kafka's metadata is inconsistent ({broken}): repair it under Kafka"));
         }
     }
 
@@ -94,7 +94,7 @@ impl Import {
             ),
             level::OLDEST..=level::NEWEST => {}
             newer => self.refuse(format!(
-                "metadata.version={newer} is from a Kafka after 4.4: take a newer Raftsman, or copy with MirrorMaker 2"
+                "metadata.version={newer} is from a Kafka after 4.4: use a newer Raftsman, or copy with MirrorMaker 2"
             )),
         }
         let has_zk_broker = kafka.brokers.values().any(|broker| broker.is_migrating_zk_broker && !broker.fenced);

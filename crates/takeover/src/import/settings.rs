@@ -72,7 +72,7 @@ impl Import {
                      Kafka, or copy with MirrorMaker 2"
                 )),
                 Fate::Refused => {
-                    self.refuse(format!("{key} of {resources} cannot come along ({why}): change it under Kafka"))
+                    self.refuse(format!("{key} of {resources} cannot be migrated ({why}): change it under Kafka"))
                 }
             }
         }
@@ -96,7 +96,7 @@ impl Import {
             Some(count) => (format!("{SCHEMAS_TOPIC} has {count} partitions instead of one"), turn_off),
         };
         self.refuse(format!(
-            "schema validation is on for {validating}, but {fault}, so all records would be refused: {remedy}"
+            "schema validation is on for {validating}, but {fault}, so all records would be rejected: {remedy}"
         ));
     }
 }

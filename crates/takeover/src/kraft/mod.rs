@@ -1,4 +1,4 @@
-//! Kafka's metadata log, the folder `__cluster_metadata-0` (KIP-595, KIP-630, KIP-631).
+//! Kafka's metadata log, the directory `__cluster_metadata-0` (KIP-595, KIP-630, KIP-631).
 //!
 //! Reading order: `record` (one record), `metadata` (what records add up to), `reader` (snapshots
 //! and segments), `writer` (a snapshot).

@@ -1,6 +1,6 @@
 //! Reads the newest snapshot and the segments after it.
 //!
-//! No file says what was committed, so the whole log counts, as it would after Kafka's next
+//! No file says what was committed, so the whole log is applied, as it would after Kafka's next
 //! election. Only a torn last batch and an unfinished transaction (KIP-868) are dropped.
 
 use std::io::Read;
@@ -60,7 +60,7 @@ impl LogReader {
             let at = |cause: String| ReadError { byte, cause };
             let batch = match batches.next()? {
                 Next::End if has_footer => break,
-                Next::End => return Err(at("the snapshot is cut off: it has no footer".to_owned())),
+                Next::End => return Err(at("the snapshot is truncated: it has no footer".to_owned())),
                 Next::Invalid { cause, .. } => return Err(at(cause)),
                 Next::Batch(batch) => batch,
             };
@@ -186,7 +186,7 @@ fn control<M: Message>(value: Bytes) -> Result<M, String> {
 fn check_offset(batch: &RecordBatch, expected: i64) -> Result<(), String> {
     match batch.base_offset() {
         found if found == expected => Ok(()),
-        found => Err(format!("offset {found} is where {expected} belongs: a file is missing or damaged")),
+        found => Err(format!("offset {found} is where {expected} belongs: a file is missing or corrupt")),
     }
 }
 
@@ -200,11 +200,11 @@ fn has_later_batch(rest: &Bytes, next_offset: i64) -> bool {
 }
 
 fn checked(bytes: Bytes) -> Result<RecordBatch, String> {
-    let batch = RecordBatch::parse(bytes).map_err(|error| format!("the file is cut off or damaged: {error}"))?;
-    batch.check_crc().map_err(|error| format!("the file is damaged: {error}"))?;
+    let batch = RecordBatch::parse(bytes).map_err(|error| format!("the file is truncated or corrupt: {error}"))?;
+    batch.check_crc().map_err(|error| format!("the file is corrupt: {error}"))?;
     match batch.header().has_sane_offsets() {
         true => Ok(batch),
-        false => Err("the file is damaged: a batch has impossible offsets".to_owned()),
+        false => Err("the file is corrupt: a batch has impossible offsets".to_owned()),
     }
 }
 

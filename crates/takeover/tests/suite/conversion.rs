@@ -88,8 +88,8 @@ fn obstacles_name_their_remedies() {
         (acl(99), "remove it with kafka-acls"),
         (KafkaRecord::Acl(AccessControlEntryRecord { host: "10.0.0.0/8".into(), ..denied }), "would match a network"),
         (config(2, "orders", "remote.storage.enable", "true"), "tiered storage is on for topic orders"),
-        (config(2, "orders", "cleanup.policy", "archive"), "cleanup.policy of topic orders cannot come along"),
-        (config(4, "1", "listener.name.a.principal.builder.class", "org.Mine"), "of broker 1 cannot come along"),
+        (config(2, "orders", "cleanup.policy", "archive"), "cleanup.policy of topic orders cannot be migrated"),
+        (config(4, "1", "listener.name.a.principal.builder.class", "org.Mine"), "of broker 1 cannot be migrated"),
         (change(PartitionChangeRecord { replicas: Some(Vec::new()), ..Default::default() }), "has no replicas"),
     ] {
         assert_one(&imported(&kafka([record])).1.obstacles, words);
@@ -125,7 +125,7 @@ fn validation_of_schemas_comes_along_with_its_registry_and_does_not_go_back() {
         "on for orders, but the cluster has no topic _schemas",
     );
     let own_class = config(2, "orders", "confluent.value.subject.name.strategy", "org.Mine");
-    assert_one(&imported(&kafka([own_class])).1.obstacles, "strategy of topic orders cannot come along");
+    assert_one(&imported(&kafka([own_class])).1.obstacles, "strategy of topic orders cannot be migrated");
     let with_schemas = |partitions, policy| {
         let topic_id = Uuid([8; 16]);
         let first = PartitionRecord { topic_id, replicas: vec![1], isr: vec![1], leader: 1, ..Default::default() };
@@ -191,7 +191,7 @@ fn a_tiered_topic_does_not_go_back() {
     let (mut image, _) = imported(&kafka([]));
     let (resource, key) = (raftsman_metadata::ConfigResource::topic("orders"), "remote.storage.enable".into());
     image.replay_record(&raftsman_metadata::MetadataRecord::SetConfig { resource, key, value: Some("true".into()) });
-    assert_one(&exported(&image, false).0.findings.obstacles, "Kafka cannot read what the bucket has of orders");
+    assert_one(&exported(&image, false).0.findings.obstacles, "Kafka cannot read the tiered records of orders");
 }
 
 #[test]

@@ -85,7 +85,7 @@ pub enum CopyError {
     Local(String),
     #[error(
         "{0} has tiered records that are newer than the metadata: set remote.storage.enable=true on the topic to \
-         recover them, or remove that folder from the bucket"
+         recover them, or remove that directory from object storage"
     )]
     UnknownTieredRecords(String),
     /// The replica no longer leads, or its log has changed under the round. Nothing is wrong.

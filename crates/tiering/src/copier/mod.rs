@@ -1,6 +1,6 @@
-//! What a partition's leader does with the bucket, in rounds. Each change is new objects first, and
-//! then one commit at the controller. A round may fail or be dropped at any point: the next one, on
-//! any broker, starts from what is committed.
+//! Copies a leader's log to object storage, in rounds. Each change is new objects first, and then
+//! one commit at the controller. A round may fail or be dropped at any point: the next one, on any
+//! broker, starts from what is committed.
 
 mod backup;
 mod copying;

@@ -1,4 +1,4 @@
-//! DescribeClientQuotas (key 48, KIP-546). Answers with the quotas that match a filter.
+//! DescribeClientQuotas (key 48, KIP-546). Returns the quotas that match a filter.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Forwards requests that change the metadata to the active controller. They are answered once this
-//! broker's own metadata contains the change, so that a client finds it if it asks this broker
+//! Forwards requests that change the metadata to the active controller. The response is sent once
+//! this broker's own metadata contains the change, so that a client finds it if it asks this broker
 //! next.
 
 use std::iter::repeat;
@@ -124,8 +124,8 @@ pub(super) fn needs_authorizer(
     let is_needed = authorizer.restricts(image, caller);
     if is_needed && image.feature_level(RAFTSMAN_METADATA_VERSION) < 1 {
         let message = format!(
-            "Only super users may change this cluster until it can have ACLs: upgrade all nodes, then run kafka-features \
-             upgrade --feature {RAFTSMAN_METADATA_VERSION}=1."
+            "Only super users may change this cluster until it supports ACLs: upgrade all nodes, then run \
+             kafka-features upgrade --feature {RAFTSMAN_METADATA_VERSION}=1."
         );
         return Err(Outcome::of(ErrorCode::ClusterAuthorizationFailed, message));
     }
@@ -156,7 +156,8 @@ pub(super) async fn ask_controller<R: Forwarded>(
     let size = forwarded.encoded_len().max(released.as_ref().map_or(0, Operation::encoded_len)) + 1024;
     if size > MAX_CONTROLLER_REQUEST_BYTES {
         let message = format!(
-            "The request has {size} bytes, and {MAX_CONTROLLER_REQUEST_BYTES} is the most that a controller takes: spread it over several."
+            "The request of {size} bytes exceeds the controller's limit of {MAX_CONTROLLER_REQUEST_BYTES}: split it \
+             into several requests."
         );
         return Ok(Err(Outcome::of(ErrorCode::InvalidRequest, message)));
     }
@@ -178,13 +179,15 @@ pub(super) async fn ask_controller<R: Forwarded>(
         }
         ForwardOutcome::Released(reply) => {
             let missing =
-                Outcome::of(ErrorCode::UnknownServerError, "The controller did not answer this item.").result();
+                Outcome::of(ErrorCode::UnknownServerError, "The controller returned no result for this item.").result();
             let response = request.answered(version, &mut reply.results.into_iter().chain(repeat(missing)));
             Ok(Ok((response, reply.version)))
         }
         ForwardOutcome::NotServed => {
-            let message =
-                format!("The active controller runs an earlier version, which has no {}: upgrade it first.", R::KEY);
+            let message = format!(
+                "The active controller runs an earlier version, which does not support {}: upgrade it first.",
+                R::KEY
+            );
             Ok(Err(Outcome::of(ErrorCode::UnsupportedVersion, message)))
         }
     }

@@ -1,5 +1,5 @@
-//! The requests that are forwarded: their lines in the listeners' tables, and how to answer each if
-//! the controller does not answer it itself.
+//! The forwarded APIs: their registry entries, and the error response of each if the controller
+//! does not respond.
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};

@@ -1,5 +1,5 @@
-//! The forwarded requests about users and delegation tokens, and how to answer each if the
-//! controller does not answer it itself.
+//! The forwarded APIs for users and delegation tokens, and the error response of each if the
+//! controller does not respond.
 
 use std::collections::BTreeSet;
 

@@ -66,7 +66,7 @@ fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, valid
                 return Err(invalid("Removing the log level of the root logger is not allowed".to_owned()));
             }
             DELETE => None,
-            _ => return Err(invalid("Log levels can be set and deleted, and are no lists.".to_owned())),
+            _ => return Err(invalid("Log levels support only the SET and DELETE operations.".to_owned())),
         };
         changes.push((name, level));
     }

@@ -1,4 +1,4 @@
-//! Refuses the requests that would destroy the schema registry's topic.
+//! Rejects the requests that would destroy the schema registry's topic.
 
 use raftsman_metadata::ConfigResourceType;
 use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;

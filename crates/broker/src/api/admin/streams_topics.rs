@@ -1,4 +1,4 @@
-//! Creates topics for parts of the broker that know no controller: the internal topics of Kafka
+//! Creates topics for parts of the broker without a controller client: the internal topics of Kafka
 //! Streams applications, for the member that needs them, and `_schemas`.
 
 use std::sync::Arc;

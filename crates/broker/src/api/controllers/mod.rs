@@ -1,9 +1,8 @@
 //! Kafka's protocol on the controllers' listener (KIP-919), for tools that are given
 //! `--bootstrap-controller`.
 //!
-//! What only reads is answered here, from the metadata that the controller follows. Everything else
-//! goes to the active controller in the same way as from a broker, so that any controller can be
-//! asked.
+//! Read-only requests are served from this controller's metadata. All others are forwarded to the
+//! active controller, as on a broker, so clients can use any controller.
 
 mod describe_cluster;
 mod node;
@@ -71,14 +70,14 @@ impl ConnectionDispatcher for ClientConnection {
         let Some(api) = APIS.iter().find(|api| api.key.code() == header.api_key) else {
             let named = ApiKey::from_code(header.api_key).map(ApiKey::name);
             let name = named.map_or_else(|| format!("the API {}", header.api_key), str::to_owned);
-            return Err(CloseReason::because(format!("controllers do not serve {name}: brokers may")));
+            return Err(CloseReason::because(format!("controllers do not serve {name}: send the request to a broker")));
         };
         if !api.serves(version) {
             return refuse_version(api, &header);
         }
         if !self.node.is_in_cluster() && api.key != ApiKey::ApiVersions {
             return Err(CloseReason::because(
-                "this controller is not in its cluster yet; its log says what it waits for",
+                "this controller has not joined its cluster yet; its log says what it waits for",
             ));
         }
         let context = Arc::new(Context {

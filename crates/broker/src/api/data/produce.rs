@@ -251,7 +251,7 @@ fn append_in_order(
     });
     let outcome = match (outcome, before) {
         (Err(refusal), Some(code)) if refusal.code == ErrorCode::OutOfOrderSequenceNumber => {
-            Err(AppendRefusal::because(code, "an earlier batch of the producer was refused: retry that one first"))
+            Err(AppendRefusal::because(code, "an earlier batch of the producer was rejected: retry that one first"))
         }
         (outcome, _) => outcome,
     };

@@ -1,4 +1,4 @@
-//! Why the records for a partition of a produce request are refused, and the check of their topic.
+//! Per-partition errors of a produce request, and the validation of its topics.
 
 use std::sync::Once;
 

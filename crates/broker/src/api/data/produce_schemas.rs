@@ -1,9 +1,9 @@
 //! Validates the batches of a produce request, and checks their schemas where the topic asks for it.
 //!
 //! A batch whose schemas the connection knows is checked on the network thread, in the pass that
-//! validates it. Any other is checked on a thread that may block, while its request keeps the
-//! connection's turn. A schema is refused as unregistered only by a state of the registry that is
-//! newer than the request.
+//! validates it. Any other is checked on a thread that may block, while its request holds back
+//! later requests on the connection. A schema is rejected as unregistered only by a state of the
+//! registry that is newer than the request.
 
 use std::sync::{Arc, LazyLock};
 

@@ -135,7 +135,7 @@ impl Transactions {
                 Ok(TransactionalBatch { status: *status, bumps_epoch: self.bumps_epoch, follows_refusal: false })
             }
             Some(Err(ErrorCode::NotEnoughReplicas)) => {
-                let message = "the transaction's coordinator cannot say yet whether the partition belongs to it: retry";
+                let message = "the transaction's coordinator cannot yet verify that the partition belongs to it: retry";
                 Err(AppendRefusal::because(ErrorCode::NotEnoughReplicas, message))
             }
             Some(Err(code @ (ErrorCode::InvalidTxnState | ErrorCode::TransactionAbortable))) => Err(

@@ -1,5 +1,5 @@
-//! Fetch sessions (KIP-227): a client names its partitions once, and then only what has changed. The
-//! answers have only partitions with news.
+//! Fetch sessions (KIP-227): a client names its partitions once, and then only what has changed.
+//! Responses contain only partitions that have changed.
 
 mod partitions;
 

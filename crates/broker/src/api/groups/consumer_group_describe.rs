@@ -45,7 +45,9 @@ async fn describe(
         ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     };
     let Reply::DescribeConsumerGroup(mut described) = reply else {
-        return Err(CloseReason::because(format!("the coordinator answered a ConsumerGroupDescribe with {reply:?}")));
+        return Err(CloseReason::because(format!(
+            "unexpected coordinator response to ConsumerGroupDescribe: {reply:?}"
+        )));
     };
     if described.error_code != ErrorCode::None.code() {
         return Ok(*described);
@@ -55,7 +57,7 @@ async fn describe(
             Reply::DescribeConsumerGroup(refused) => {
                 Ok(DescribedGroup { error_message: Some(HIDDEN_TOPICS.into()), ..*refused })
             }
-            other => Err(CloseReason::because(format!("a ConsumerGroupDescribe was refused with {other:?}"))),
+            other => Err(CloseReason::because(format!("a ConsumerGroupDescribe was rejected with {other:?}"))),
         };
     }
     if with_operations {

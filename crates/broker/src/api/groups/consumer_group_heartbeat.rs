@@ -26,7 +26,9 @@ pub async fn handle(
     };
     match reply {
         Reply::ConsumerGroupHeartbeat(response) => Ok(*response),
-        other => Err(CloseReason::because(format!("the coordinator answered a ConsumerGroupHeartbeat with {other:?}"))),
+        other => {
+            Err(CloseReason::because(format!("unexpected coordinator response to ConsumerGroupHeartbeat: {other:?}")))
+        }
     }
 }
 

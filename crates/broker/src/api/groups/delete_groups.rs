@@ -39,6 +39,6 @@ async fn delete(ctx: &Context, group_id: Str, version: i16) -> Result<DeletableG
             }
             Ok(DeletableGroupResult { group_id, error_code: error.code(), ..Default::default() })
         }
-        other => Err(CloseReason::because(format!("the coordinator answered a DeleteGroups with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to DeleteGroups: {other:?}"))),
     }
 }

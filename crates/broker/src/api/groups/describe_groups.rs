@@ -40,7 +40,7 @@ async fn describe(
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     };
     let Reply::DescribeGroup(mut described) = reply else {
-        return Err(CloseReason::because(format!("the coordinator answered a DescribeGroups with {reply:?}")));
+        return Err(CloseReason::because(format!("unexpected coordinator response to DescribeGroups: {reply:?}")));
     };
     if with_operations && described.error_code == ErrorCode::None.code() {
         described.authorized_operations = ctx.authorized_operations(Resource::Group(&group_id));

@@ -12,6 +12,6 @@ refusable!(HeartbeatRequest, Group(group_id), HeartbeatResponse {});
 pub async fn handle(ctx: &Context, request: HeartbeatRequest, version: i16) -> Result<HeartbeatResponse, CloseReason> {
     match ctx.state.coordinator.ask(&ctx.request_context(version), &Request::Heartbeat(request)).await {
         Reply::Heartbeat(response) => Ok(response),
-        other => Err(CloseReason::because(format!("the coordinator answered a Heartbeat with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to Heartbeat: {other:?}"))),
     }
 }

@@ -18,6 +18,6 @@ pub async fn handle(ctx: &Context, request: JoinGroupRequest, version: i16) -> R
 fn response(reply: Reply) -> Result<JoinGroupResponse, CloseReason> {
     match reply {
         Reply::JoinGroup(response) => Ok(response),
-        other => Err(CloseReason::because(format!("the coordinator answered a JoinGroup with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to JoinGroup: {other:?}"))),
     }
 }

@@ -16,6 +16,6 @@ pub async fn handle(
 ) -> Result<LeaveGroupResponse, CloseReason> {
     match ctx.state.coordinator.ask(&ctx.request_context(version), &Request::LeaveGroup(request)).await {
         Reply::LeaveGroup(response) => Ok(response),
-        other => Err(CloseReason::because(format!("the coordinator answered a LeaveGroup with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to LeaveGroup: {other:?}"))),
     }
 }

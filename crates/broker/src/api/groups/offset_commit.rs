@@ -65,7 +65,7 @@ pub(super) async fn commit(
 pub(super) fn response(reply: Reply) -> Result<OffsetCommitResponse, CloseReason> {
     match reply {
         Reply::OffsetCommit(response) => Ok(response),
-        other => Err(CloseReason::because(format!("the coordinator answered an OffsetCommit with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to OffsetCommit: {other:?}"))),
     }
 }
 

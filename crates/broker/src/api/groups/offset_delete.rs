@@ -84,7 +84,7 @@ fn merged(
 fn response(reply: Reply) -> Result<OffsetDeleteResponse, CloseReason> {
     match reply {
         Reply::OffsetDelete(response) => Ok(response),
-        other => Err(CloseReason::because(format!("the coordinator answered an OffsetDelete with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to OffsetDelete: {other:?}"))),
     }
 }
 

@@ -91,7 +91,7 @@ async fn fetch(
 fn response(reply: Reply) -> Result<OffsetFetchResponseGroup, CloseReason> {
     match reply {
         Reply::OffsetFetch(fetched) => Ok(fetched),
-        other => Err(CloseReason::because(format!("the coordinator answered an OffsetFetch with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to OffsetFetch: {other:?}"))),
     }
 }
 

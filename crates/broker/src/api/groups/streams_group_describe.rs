@@ -50,7 +50,9 @@ async fn describe(
         ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     };
     let Reply::DescribeStreamsGroup(mut described) = reply else {
-        return Err(CloseReason::because(format!("the coordinator answered a StreamsGroupDescribe with {reply:?}")));
+        return Err(CloseReason::because(format!(
+            "unexpected coordinator response to StreamsGroupDescribe: {reply:?}"
+        )));
     };
     if described.error_code != ErrorCode::None.code() {
         return Ok(*described);
@@ -61,7 +63,7 @@ async fn describe(
                 let message = "The described group uses topics that the client is not authorized to describe.";
                 Ok(DescribedGroup { error_message: Some(message.into()), ..*refused })
             }
-            other => Err(CloseReason::because(format!("a StreamsGroupDescribe was refused with {other:?}"))),
+            other => Err(CloseReason::because(format!("a StreamsGroupDescribe was rejected with {other:?}"))),
         };
     }
     if with_operations {

@@ -26,7 +26,9 @@ pub async fn handle(
     };
     match reply {
         Reply::StreamsGroupHeartbeat(response) => Ok(*response),
-        other => Err(CloseReason::because(format!("the coordinator answered a StreamsGroupHeartbeat with {other:?}"))),
+        other => {
+            Err(CloseReason::because(format!("unexpected coordinator response to StreamsGroupHeartbeat: {other:?}")))
+        }
     }
 }
 

@@ -12,6 +12,6 @@ refusable!(SyncGroupRequest, Group(group_id), SyncGroupResponse {});
 pub async fn handle(ctx: &Context, request: SyncGroupRequest, version: i16) -> Result<SyncGroupResponse, CloseReason> {
     match ctx.state.coordinator.ask(&ctx.request_context(version), &Request::SyncGroup(request)).await {
         Reply::SyncGroup(response) => Ok(response),
-        other => Err(CloseReason::because(format!("the coordinator answered a SyncGroup with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to SyncGroup: {other:?}"))),
     }
 }

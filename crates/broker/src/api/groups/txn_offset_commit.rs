@@ -1,4 +1,5 @@
-//! TxnOffsetCommit (key 28): stores a group's offsets that count once a producer's transaction is committed.
+//! TxnOffsetCommit (key 28): stores a group's offsets that take effect once a producer's
+//! transaction is committed.
 
 use raftsman_coordinator::groups::Request;
 use raftsman_coordinator::runtime::{TransactionalProducer, partition_for};

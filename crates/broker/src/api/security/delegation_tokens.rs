@@ -1,5 +1,5 @@
 //! The four requests about delegation tokens (keys 38 to 41, KIP-48). The active controller decides
-//! changes and checks the rights for them.
+//! changes and checks the permissions for them.
 
 use std::collections::BTreeSet;
 use std::iter::repeat;

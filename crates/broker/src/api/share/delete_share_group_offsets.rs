@@ -1,4 +1,5 @@
-//! DeleteShareGroupOffsets (key 92): a share group without members forgets topics (KIP-932).
+//! DeleteShareGroupOffsets (key 92): deletes the offsets of a share group without members
+//! (KIP-932).
 
 use raftsman_coordinator::groups::ShareTopicsChange;
 use raftsman_protocol::messages::delete_share_group_offsets::{

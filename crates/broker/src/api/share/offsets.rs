@@ -24,7 +24,7 @@ pub(super) async fn topics_of(
     match ctx.state.coordinator.ask(&ctx.request_context(0), &Request::ShareGroupTopics(group.clone(), change)).await {
         Reply::ShareGroupTopics(topics) => topics,
         other => {
-            tracing::error!("the coordinator answered with {other:?} when it was asked for a share group's topics");
+            tracing::error!("unexpected coordinator response to a request for a share group's topics: {other:?}");
             Err(ErrorCode::UnknownServerError)
         }
     }

@@ -43,7 +43,7 @@ async fn describe(
         ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     };
     let Reply::DescribeShareGroup(mut described) = reply else {
-        return Err(CloseReason::because(format!("the coordinator answered a ShareGroupDescribe with {reply:?}")));
+        return Err(CloseReason::because(format!("unexpected coordinator response to ShareGroupDescribe: {reply:?}")));
     };
     if described.error_code != ErrorCode::None.code() {
         return Ok(*described);

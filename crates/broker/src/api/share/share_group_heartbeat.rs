@@ -27,7 +27,9 @@ pub async fn handle(
     };
     match reply {
         Reply::ShareGroupHeartbeat(response) => Ok(*response),
-        other => Err(CloseReason::because(format!("the coordinator answered a ShareGroupHeartbeat with {other:?}"))),
+        other => {
+            Err(CloseReason::because(format!("unexpected coordinator response to ShareGroupHeartbeat: {other:?}")))
+        }
     }
 }
 

@@ -194,7 +194,7 @@ async fn a_request_that_no_controller_takes_is_refused_before_it_is_sent() {
     let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 1, ..Default::default() };
     let refused = broker.ask(&request, 7).await.unwrap().topics.remove(0);
     assert_eq!(refused.error_code, ErrorCode::InvalidRequest.code());
-    assert!(refused.error_message.unwrap().contains("spread it over several"));
+    assert!(refused.error_message.unwrap().contains("split it into several"));
 }
 
 #[tokio::test]

@@ -61,7 +61,7 @@ async fn one_bad_record_refuses_its_batch_in_every_format() {
     for (setting, bad, words) in [
         (("compression.type", "producer"), "plain", "names no schema"),
         (("compression.type", "lz4"), SECOND, "not registered under orders-value"),
-        (("schema.validation.payload", "true"), &FIRST[..5], "does not fit its schema 1"),
+        (("schema.validation.payload", "true"), &FIRST[..5], "does not match its schema 1"),
     ] {
         sole.set(&[setting]);
         for ((version, good), (_, bad)) in formats(&[FIRST]).into_iter().zip(formats(&[FIRST, bad, FIRST])) {

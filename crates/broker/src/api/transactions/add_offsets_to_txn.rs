@@ -64,6 +64,6 @@ async fn add(
             Some((_, error)) => Err(*error),
             None => Err(ErrorCode::UnknownServerError),
         }),
-        other => Err(CloseReason::because(format!("the coordinator answered an AddOffsetsToTxn with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to AddOffsetsToTxn: {other:?}"))),
     }
 }

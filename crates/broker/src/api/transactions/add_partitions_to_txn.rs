@@ -1,8 +1,8 @@
 //! AddPartitionsToTxn (key 24): adds partitions to a producer's transaction.
 //!
-//! Clients ask it in versions up to 3. From version 4 on, leaders of partitions do, for several
-//! transactions at once: to verify that a partition belongs to a transaction, or to add it because
-//! the producer has written to it (KIP-890).
+//! Clients send it in versions up to 3. From version 4 on, leaders of partitions do, for several
+//! transactions per request: to verify that a partition belongs to a transaction, or to add it
+//! because the producer has written to it (KIP-890).
 
 use futures::future::join_all;
 use raftsman_coordinator::runtime::TransactionalProducer;
@@ -76,7 +76,7 @@ async fn add(
                 Reply::AddPartitions(outcomes) => outcomes,
                 other => {
                     return Err(CloseReason::because(format!(
-                        "the coordinator answered an AddPartitionsToTxn with {other:?}"
+                        "unexpected coordinator response to AddPartitionsToTxn: {other:?}"
                     )));
                 }
             }

@@ -35,6 +35,8 @@ async fn describe(ctx: &Context, transactional_id: Str, version: i16) -> Result<
             described.topics.retain(|topic| ctx.permits(Operation::Describe, Resource::Topic(&topic.topic)));
             Ok(*described)
         }
-        other => Err(CloseReason::because(format!("the coordinator answered a DescribeTransactions with {other:?}"))),
+        other => {
+            Err(CloseReason::because(format!("unexpected coordinator response to DescribeTransactions: {other:?}")))
+        }
     }
 }

@@ -21,6 +21,6 @@ pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Resu
             response.error_code = known_error(response.error_code, version, FENCED_FROM, ABORTABLE_FROM);
             Ok(response)
         }
-        other => Err(CloseReason::because(format!("the coordinator answered an EndTxn with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to EndTxn: {other:?}"))),
     }
 }

@@ -33,7 +33,7 @@ pub async fn handle(
     match ctx.state.producer_ids.next().await {
         Ok(id) => Ok(InitProducerIdResponse { producer_id: id.0, producer_epoch: 0, ..Default::default() }),
         Err(error) => {
-            tracing::info!(client = %ctx.peer.address, "no producer id could be given: {error}");
+            tracing::info!(client = %ctx.peer.address, "cannot allocate a producer id: {error}");
             // Retriable, and what Kafka says while it waits for a block of ids.
             Ok(refused(ErrorCode::CoordinatorLoadInProgress))
         }
@@ -62,7 +62,7 @@ async fn transactional(
             response.error_code = known_error(response.error_code, version, FENCED_FROM, ABORTABLE_FROM);
             Ok(response)
         }
-        other => Err(CloseReason::because(format!("the coordinator answered an InitProducerId with {other:?}"))),
+        other => Err(CloseReason::because(format!("unexpected coordinator response to InitProducerId: {other:?}"))),
     }
 }
 

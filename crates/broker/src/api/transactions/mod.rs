@@ -1,4 +1,4 @@
-//! What producers and tools ask about transactions. [`TransactionService`](crate::coordinator::TransactionService) answers.
+//! The transaction APIs, served by [`TransactionService`](crate::coordinator::TransactionService).
 
 pub(super) mod add_offsets_to_txn;
 pub(super) mod add_partitions_to_txn;

@@ -317,7 +317,7 @@ where
                         return Ok(reply.into_inner());
                     }
                     Ok(Err(status)) => classify(&address, &status),
-                    Err(_) => AttemptError::Unknown(format!("{address}: no answer in time")),
+                    Err(_) => AttemptError::Unknown(format!("{address}: the request timed out")),
                 }
             }
         };

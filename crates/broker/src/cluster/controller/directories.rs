@@ -64,7 +64,10 @@ impl ControllerClient {
                     unknown.said(&batch, &now.difference(&failed).copied().collect());
                 }
                 Err(error) => {
-                    tracing::debug!("the controller was not told where {} replicas are: {error}", batch.len());
+                    tracing::debug!(
+                        "cannot report the log directories of {} replicas to the controller: {error}",
+                        batch.len()
+                    );
                     tokio::time::sleep(RETRY).await;
                 }
             }

@@ -8,10 +8,10 @@ pub enum ControllerError {
     #[error("the request reached no active controller: {0}; is a majority of the controllers up?")]
     Definite(String),
     /// The change may or may not have been made.
-    #[error("the active controller did not answer ({0}): the change may or may not have been made")]
+    #[error("the active controller did not respond ({0}): the change may or may not have been made")]
     Unknown(String),
     /// The controller answered with an error for the whole request.
-    #[error("the controller refused: {0}")]
+    #[error("the controller rejected the request: {0}")]
     Refused(ErrorCode),
 }
 

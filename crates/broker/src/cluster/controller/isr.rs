@@ -34,7 +34,7 @@ impl ControllerLink for ControllerClient {
             let reply = self.send_alter_remote_logs(request, TIMEOUT).await.map_err(failure)?;
             super::client::check(reply.error_code).map_err(failure)?;
             if reply.results.len() != requests.len() {
-                return Err(IsrChangeFailure::Unknown("its answer does not fit the request".to_owned()));
+                return Err(IsrChangeFailure::Unknown("its response does not match the request".to_owned()));
             }
             Ok(reply.results.into_iter().map(error_code).collect())
         })
@@ -86,7 +86,7 @@ fn results(reply: pb::AlterPartitionReply) -> Result<Vec<IsrChangeResult>, IsrCh
         return Err(IsrChangeFailure::NotTaken(error.to_string()));
     }
     // The controller has decided. If its answer is unreadable, the metadata will show the result.
-    let unreadable = |error: ConvertError| IsrChangeFailure::Unknown(format!("its answer is malformed: {error}"));
+    let unreadable = |error: ConvertError| IsrChangeFailure::Unknown(format!("its response is malformed: {error}"));
     reply.results.into_iter().map(result).collect::<Result<_, _>>().map_err(unreadable)
 }
 

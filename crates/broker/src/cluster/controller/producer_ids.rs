@@ -46,7 +46,7 @@ impl ProducerIds {
             let ids = Arc::clone(&ids);
             async move {
                 ids.next().await.map_err(|error| {
-                    tracing::info!("no producer id could be given: {error}");
+                    tracing::info!("cannot allocate a producer id: {error}");
                     ErrorCode::CoordinatorNotAvailable
                 })
             }

@@ -132,7 +132,7 @@ impl Controllers {
             return Ok(channel.clone());
         }
         let endpoint = raftsman_net::endpoint(address)
-            .map_err(|e| AttemptError::Unsent(format!("{address} is no address: {e}")))?;
+            .map_err(|e| AttemptError::Unsent(format!("{address} is not a valid address: {e}")))?;
         let connecting = endpoint.connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, self.security.clone()));
         let channel = connecting.await.map_err(|e| AttemptError::Unsent(format!("{address}: {}", root_cause(&e))))?;
         self.channels.lock().insert(key, channel.clone());
@@ -195,7 +195,7 @@ impl Controllers {
     pub(crate) fn exhausted(&self, last: Option<AttemptError>) -> ControllerError {
         ControllerError::Definite(match last {
             None if self.endpoints.is_empty() => "no controller is configured".to_owned(),
-            None => "the time was up before a controller could be asked".to_owned(),
+            None => "timed out before a controller could be contacted".to_owned(),
             Some(AttemptError::NotActive(_)) => "no controller is active at the moment".to_owned(),
             Some(AttemptError::Unsent(why) | AttemptError::Unknown(why) | AttemptError::Denied(why)) => why,
         })

@@ -1,6 +1,6 @@
 use raftsman_records::{BatchBuilder, Compression, Inspect, ValidationLimits, validate_and_inspect};
 use raftsman_schemas::registry::wire::frame;
-use raftsman_settings::SubjectNameStrategy::{RecordName, TopicName, TopicRecordName};
+use raftsman_types::SubjectNameStrategy::{RecordName, TopicName, TopicRecordName};
 use raftsman_types::{LeaderEpoch, Uuid, WallTime};
 
 use super::*;
@@ -72,7 +72,7 @@ fn a_value_needs_a_schema_under_the_subject_of_the_strategy() {
         (decoding, frame(1, &[1]), None),
         (decoding, frame(1, b""), Some("paid")),
         (decoding, frame(4, b"{}"), None),
-        (decoding, frame(4, b"[]"), Some("does not fit its schema 4")),
+        (decoding, frame(4, b"[]"), Some("does not match its schema 4")),
         (decoding, frame(4, &vec![b' '; JSON_BYTES_MAX + 1]), Some("Write smaller records")),
         (decoding, frame(5, b""), Some("cannot be parsed")),
     ] {
@@ -97,7 +97,7 @@ fn nulls_pass_headers_win_and_the_first_bad_record_is_named() {
 
     let decoding = SchemaValidation { decodes_payloads: true, ..rules };
     let message = check(&registry, decoding, batch(&[frame(1, &[1]), frame(4, b"{}"), frame(4, &[1])])).err().unwrap();
-    assert!(message.contains("position 2 of its batch does not fit its schema 4"), "{message}");
+    assert!(message.contains("position 2 of its batch does not match its schema 4"), "{message}");
 }
 
 #[test]

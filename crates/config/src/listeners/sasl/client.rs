@@ -1,4 +1,4 @@
-//! The credentials with which a node or a tool logs in.
+//! The credentials with which a node or a tool authenticates.
 
 use raftsman_net::Login;
 use raftsman_sasl::Mechanism;

@@ -1,5 +1,5 @@
-//! The logins of a listener: those that it accepts, and this node's own at other nodes. The tools
-//! read their logins by the same rules.
+//! A listener's SASL settings: the credentials that it accepts, and those that this node presents
+//! to other nodes. The command-line tools read their credentials by the same rules.
 
 mod client;
 mod modules;
@@ -89,7 +89,9 @@ fn offer(sasl: &mut SaslSettings, values: OfListener<'_>, is_required: bool) -> 
             let checks = oauth::token_checks(&values, &module.options.unwrap_or_default(), is_required);
             let (rules, keys) = checks.map_err(|why| of_listener(listener, &why))?;
             if keys.is_none() {
-                tracing::warn!("listener {listener} takes unsecured OAuth tokens: everybody can log in as any user");
+                tracing::warn!(
+                    "listener {listener} accepts unsecured OAuth tokens: any client can authenticate as any user"
+                );
             }
             (sasl.token_rules, sasl.token_keys) = (Some(rules), keys);
         }
@@ -115,7 +117,7 @@ fn enabled_mechanisms(values: OfListener<'_>, own: Option<&Login>) -> Result<Vec
         return Err(of_listener(listener, &why));
     }
     if let Some(own) = own.map(Login::mechanism).filter(|own| !enabled.contains(own)) {
-        return Err(of_listener(listener, &format!("nodes log in there with {own}, so add it to {key}")));
+        return Err(of_listener(listener, &format!("nodes authenticate there with {own}, so add it to {key}")));
     }
     for why in unserved {
         tracing::warn!("listener {listener}: {why}, although {key} has it");
@@ -157,7 +159,9 @@ pub fn login(settings: &Settings, listener: &str, traffic: NodeTraffic) -> Resul
         Err(why) => Err(format!("no OAuth token from {why}")),
     });
     prepared.map_err(|why| {
-        ConfigError::Contradiction(format!("this node cannot log in at listener {listener} of others: {why}"))
+        ConfigError::Contradiction(format!(
+            "this node cannot authenticate to listener {listener} of other nodes: {why}"
+        ))
     })
 }
 

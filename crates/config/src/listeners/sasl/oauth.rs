@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use raftsman_net::{KeySource, Login, Patience, Provider, TokenSource};
+use raftsman_net::{KeySource, Login, Provider, ProviderTimeouts, TokenSource};
 use raftsman_sasl::{Extensions, TokenRequest, TokenRules, Trust, UnsecuredClaims};
 use raftsman_settings::syntax::elements;
 use raftsman_settings::{Setting, node};
@@ -10,8 +10,8 @@ use raftsman_settings::{Setting, node};
 use super::modules::Options;
 use super::values::LoginValues;
 
-const NO_KEYS: &str =
-    "set sasl.oauthbearer.jwks.endpoint.url to the provider's keys, because tokens cannot be checked without them";
+const NO_KEYS: &str = "set sasl.oauthbearer.jwks.endpoint.url to the provider's JWKS endpoint, because tokens cannot be verified \
+     without its keys";
 const UNSECURED_VALIDATOR: &str =
     "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
 /// Kafka's classes for logging in and for checking tokens. What they do follows from other settings.
@@ -94,7 +94,7 @@ fn unsecured_rules(options: &Options) -> Result<TokenRules, String> {
         options.get(&format!("unsecuredValidator{name}")).map_or(default, |value| value.trim()).to_owned()
     };
     let skew = option("AllowableClockSkewMs", "0").parse();
-    let skew = skew.map_err(|_| "unsecuredValidatorAllowableClockSkewMs is no whole number")?;
+    let skew = skew.map_err(|_| "unsecuredValidatorAllowableClockSkewMs is not an integer")?;
     let required_scopes = option("RequiredScope", "").split_whitespace().map(str::to_owned).collect();
     Ok(TokenRules {
         trust: Trust::Unsecured { scope_claim: option("ScopeClaimName", "scope"), required_scopes },
@@ -112,13 +112,13 @@ fn provider(
 ) -> Result<Option<Provider>, String> {
     let Some(text) = values.text(url) else { return Ok(None) };
     let timeout = |setting| values.millis::<i32>(setting).map(|limit| limit.filter(|limit| !limit.is_zero()));
-    let patience = Patience {
+    let timeouts = ProviderTimeouts {
         connect_timeout: timeout(node::SASL_LOGIN_CONNECT_TIMEOUT_MS)?.unwrap_or(TIMEOUT),
         read_timeout: timeout(node::SASL_LOGIN_READ_TIMEOUT_MS)?.unwrap_or(TIMEOUT),
         backoff: values.millis(backoff)?.unwrap_or_default(),
         backoff_max: values.millis(backoff_max)?.unwrap_or_default(),
     };
-    Provider::new(&text, |key| options.get(key).cloned(), patience).map(Some).map_err(|why| format!("{url}: {why}"))
+    Provider::new(&text, |key| options.get(key).cloned(), timeouts).map(Some).map_err(|why| format!("{url}: {why}"))
 }
 
 pub(super) fn login(values: &impl LoginValues, options: &Options) -> Result<Login, String> {
@@ -130,9 +130,7 @@ pub(super) fn login(values: &impl LoginValues, options: &Options) -> Result<Logi
     let backoffs = [node::SASL_LOGIN_RETRY_BACKOFF_MS, node::SASL_LOGIN_RETRY_BACKOFF_MAX_MS];
     let Some(provider) = provider(values, options, url, backoffs)? else {
         if !options.keys().any(|name| name.starts_with("unsecuredLogin")) {
-            return Err(format!(
-                "OAUTHBEARER needs {url}: the provider's address for tokens, or a file: URL of a token"
-            ));
+            return Err(format!("OAUTHBEARER needs {url}: the provider's token endpoint, or a file: URL of a token"));
         }
         return Ok(Login::unsecured_bearer(
             UnsecuredClaims::from_options(options)?,

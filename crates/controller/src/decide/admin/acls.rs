@@ -93,9 +93,9 @@ fn admit(call: &Call<'_>, is_too_large: bool) -> Result<(), RequestError> {
 /// The answer to each item of a request after which nodes would refuse each other.
 fn lockout(call: &Call<'_>, draft: &Draft) -> Option<(i16, Option<Str>)> {
     // Short enough that 10,000 of them fit into a reply.
-    const MESSAGE: &str = "Nodes do not log in and would be locked out. No DENY of ClusterAction may match them, and \
-                           other ACLs of the cluster need this one: kafka-acls --add --allow-principal User:ANONYMOUS \
-                           --operation ClusterAction --operation Describe --cluster";
+    const MESSAGE: &str = "Nodes do not authenticate and would be locked out. No DENY of ClusterAction may match them, and other ACLs \
+         of the cluster need this one: kafka-acls --add --allow-principal User:ANONYMOUS --operation ClusterAction \
+         --operation Describe --cluster";
     let is_refused = call.context.authorizer.would_lock_out_nodes(call.context.image, draft.image());
     is_refused.then(|| (ErrorCode::PolicyViolation.code(), Some(MESSAGE.into())))
 }

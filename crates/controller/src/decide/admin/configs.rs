@@ -153,13 +153,13 @@ pub(super) fn check_size<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>)
     let mut bytes = 0;
     for (key, value) in settings {
         if value.len() > MAX_VALUE_BYTES {
-            let message = format!("The value of {key} has {} bytes: {MAX_VALUE_BYTES} is the most.", value.len());
+            let message = format!("The value of {key} has {} bytes: the maximum is {MAX_VALUE_BYTES}.", value.len());
             return Err(refusal(ErrorCode::InvalidConfig, message));
         }
         bytes += key.len() + value.len();
     }
     if bytes > MAX_RESOURCE_BYTES {
-        let message = format!("The settings have {bytes} bytes: {MAX_RESOURCE_BYTES} is the most for one resource.");
+        let message = format!("The settings have {bytes} bytes: the maximum for one resource is {MAX_RESOURCE_BYTES}.");
         return Err(refusal(ErrorCode::InvalidConfig, message));
     }
     Ok(())
@@ -259,7 +259,7 @@ fn check_resource(image: &MetadataImage, resource: &ConfigResource) -> Result<()
         }
         ConfigResourceType::Broker if !resource.name.is_empty() => {
             let Ok(id) = resource.name.parse::<i32>() else {
-                let message = format!("Broker resource name '{}' is no node.id.", resource.name);
+                let message = format!("Broker resource name '{}' is not a node.id.", resource.name);
                 return Err(refusal(ErrorCode::InvalidRequest, message));
             };
             let is_controller = image.controller.is_some_and(|(controller, _)| controller == BrokerId(id));

@@ -189,7 +189,10 @@ pub(super) fn plan(
         .get(topic::MIN_INSYNC_REPLICAS.name())
         .filter(|value| value.trim().parse::<usize>().is_ok_and(|value| value > replication_factor))
         .map(|value| {
-            format!("min.insync.replicas is {value} with a replication factor of {replication_factor}: it counts as {replication_factor}")
+            format!(
+                "min.insync.replicas is {value} with a replication factor of {replication_factor}: it is treated as \
+                 {replication_factor}"
+            )
         });
     Ok(Plan { replicas, configs, warning })
 }

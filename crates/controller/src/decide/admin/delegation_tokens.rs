@@ -1,4 +1,4 @@
-//! Issues, renews and ends delegation tokens (KIP-48, KIP-373).
+//! Issues, renews and expires delegation tokens (KIP-48, KIP-373).
 
 use std::sync::Arc;
 

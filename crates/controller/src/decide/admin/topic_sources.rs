@@ -1,4 +1,4 @@
-//! Creates topics that do not begin empty: those of a backup, and deleted ones that come back.
+//! Creates topics with existing records: restored from a backup, or undeleted.
 
 use std::sync::Arc;
 
@@ -48,7 +48,7 @@ pub(super) fn create(
     let topic_id = match source {
         TopicSource::Deleted(topic_id) => *topic_id,
         TopicSource::Backup(_) if !call.is_authorized(Operation::Alter, Resource::Cluster) => {
-            let message = "Restoring a topic from a backup needs the right to alter the cluster.";
+            let message = "Restoring a topic from a backup requires the Alter permission on the cluster.";
             return Err(refusal(ErrorCode::ClusterAuthorizationFailed, message));
         }
         TopicSource::Backup(restored) => restored.topic_id,
@@ -81,7 +81,8 @@ fn undelete(
     (room, allowance): (&mut usize, &mut Allowance),
 ) -> Result<(), RequestError> {
     let Some(kept) = draft.image().deleted_topics.get(&topic_id).cloned() else {
-        let message = format!("No deleted topic with the id {topic_id} can be brought back: its time may be over.");
+        let message =
+            format!("No deleted topic with the id {topic_id} can be undeleted: its retention period may have expired.");
         return Err(refusal(ErrorCode::UnknownTopicId, message));
     };
     let old = Resource::Topic(&kept.topic.name);
@@ -89,7 +90,7 @@ fn undelete(
     let may = call.is_authorized_by_either((Operation::Delete, Resource::Cluster), (Operation::Delete, old))
         && (name == &*kept.topic.name || call.is_authorized(Operation::Read, old));
     if !may {
-        let message = "Bringing a topic back needs the right to delete it and, for another name, to read it.";
+        let message = "Undeleting a topic requires the Delete permission on it, and also Read if it gets another name.";
         return Err(refusal(ErrorCode::TopicAuthorizationFailed, message));
     }
     if name != &*kept.topic.name && is_internal_topic(name) {
@@ -116,7 +117,7 @@ fn check_restored(image: &MetadataImage, restored: &RestoredTopic, plan: &Plan) 
     // The folder of a deleted topic is going to be emptied.
     let is_deleted = image.deleted_topics.contains_key(&id) || image.abandoned_folders.contains_key(&id);
     if id.0.is_zero() || is_deleted || image.topic(id).is_some() {
-        return Err(invalid(format!("The topic id {id} is in use, or was until lately: restore with a new id.")));
+        return Err(invalid(format!("The topic id {id} is in use, or was until recently: restore with a new id.")));
     }
     if restored.partitions.len() != plan.replicas.len() {
         let (restored, planned) = (restored.partitions.len(), plan.replicas.len());

@@ -1,4 +1,4 @@
-//! Unregisters a broker that has stopped for good (KIP-746).
+//! Unregisters a decommissioned broker (KIP-746).
 
 use raftsman_metadata::{MetadataRecord, Operation, Resource};
 use raftsman_protocol::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};

@@ -39,7 +39,7 @@ pub(in crate::decide) fn allocate(
         next => next.saturating_add(rng.random_range(SKIPPED_IDS)),
     };
     let Some(next_producer_id) = first_producer_id.checked_add(i64::from(BLOCK)) else {
-        return Err(refusal(ErrorCode::UnknownServerError, "all producer ids are taken"));
+        return Err(refusal(ErrorCode::UnknownServerError, "producer ids are exhausted"));
     };
     let mut draft = Draft::new(context.image);
     draft.push(MetadataRecord::AllocateProducerIds {

@@ -151,7 +151,7 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
         && present.incarnation != request.incarnation
         && may_be_another(present, request, (context.liveness)(id))
     {
-        let message = format!("another process is running as broker {id}: give each broker a node.id of its own");
+        let message = format!("another process is running as broker {id}: give each broker a unique node.id");
         return Err(refusal(ErrorCode::DuplicateBrokerRegistration, message));
     }
     let invalid = |message: String| Err(refusal(ErrorCode::InvalidRegistration, message));
@@ -180,7 +180,7 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
         || request.features.len() > MAX_FEATURES
         || texts.any(|text| text.len() > MAX_NAME_BYTES)
     {
-        return invalid(format!("the registration of broker {id} is larger than any broker's can be"));
+        return invalid(format!("the registration of broker {id} exceeds the size limits"));
     }
     // A broker may lack one of Kafka's features altogether: see `features::brokers_without`.
     let kafkas = context.image.features.iter().filter(|(name, _)| &***name != features::RAFTSMAN_METADATA_VERSION);

@@ -24,7 +24,7 @@ impl Controllers {
             }
             _ if is_safe_for_all => None,
             Some(_) => Some(format!("Controller {id} runs an earlier release: upgrade it first.")),
-            None => Some(format!("Controller {id} has not registered and does not answer: start it first.")),
+            None => Some(format!("Controller {id} has not registered and does not respond: start it first.")),
         })
     }
 

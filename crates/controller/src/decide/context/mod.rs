@@ -1,4 +1,5 @@
-//! What every decision works with: the situation it reads, the draft it writes, and refusals.
+//! The types that all decisions share: the context that they read, the draft that they write, and
+//! request errors.
 
 mod controllers;
 mod decision_context;

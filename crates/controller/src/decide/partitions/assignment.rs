@@ -27,7 +27,8 @@ pub(in crate::decide) fn check_limits(
 ) -> Result<(), RequestError> {
     let message = if partitions > room {
         format!(
-            "Excessively large number of partitions per request: {MAX_PARTITIONS_PER_REQUEST} is the most, spread them over more requests."
+            "Excessively large number of partitions per request: the maximum is {MAX_PARTITIONS_PER_REQUEST}; spread \
+             them over more requests."
         )
     } else if partitions.saturating_mul(replication_factor) > MAX_REPLICAS_PER_TOPIC {
         format!(

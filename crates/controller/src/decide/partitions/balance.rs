@@ -3,7 +3,7 @@
 //!
 //! [`propose_moves`] plans. That may take a while, so it runs beside the actor, which then has
 //! [`balance`] decide which proposals still fit. The moves are in the setting `balancer.moves`, so
-//! the next active controller knows which ones are the balancer's: it removes their limits when
+//! the next active controller knows which ones are the balancer's: it removes their throttles when
 //! they have ended, and cancels them when the balancer is switched off.
 
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Keeps deleted topics for a while, and tracks which brokers still have their records.
 //!
-//! A topic that expires with remote logs leaves an abandoned folder in the metadata, until a broker
-//! reports that it has emptied that folder in the bucket.
+//! A topic that expires with remote logs leaves an abandoned key prefix in the metadata, until a
+//! broker reports that it has deleted its objects.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -100,8 +100,8 @@ pub(in crate::decide) fn check_holders(
     if let Some(first) = deleted.lost_partitions().next() {
         let (lost, all) = (deleted.lost_partitions().count(), deleted.topic.partitions.len());
         let message = format!(
-            "Topic '{name}' cannot be brought back: no broker has all records of {name}-{first} any more (partitions \
-             lost: {lost} of {all}). Brokers give up the files of deleted topics when a disk needs the room. If there \
+            "Topic '{name}' cannot be undeleted: no broker has all records of {name}-{first} any more (partitions \
+             lost: {lost} of {all}). Brokers remove the files of deleted topics when disk space runs low. If there \
              is a backup, use raftsman restore."
         );
         return Err(refusal(ErrorCode::InvalidRequest, message));
@@ -110,7 +110,7 @@ pub(in crate::decide) fn check_holders(
     let Some((index, state)) = waiting else { return Ok(()) };
     let holders: Vec<String> = state.holders().iter().map(BrokerId::to_string).collect();
     let message = format!(
-        "Topic '{name}' cannot be brought back now: the records of {name}-{index} are only on brokers that are down or \
+        "Topic '{name}' cannot be undeleted now: the records of {name}-{index} are only on brokers that are down or \
          have a failed or missing disk ({}). Start one of them and try again.",
         holders.join(", ")
     );

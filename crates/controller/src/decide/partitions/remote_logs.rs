@@ -1,5 +1,5 @@
-//! A leader changes the pointers to its partitions' records in the bucket. These checks are all the
-//! fencing that the bucket has: an object counts only once a pointer names it.
+//! A leader updates the pointers to its partitions' remote logs. These checks are the only fencing
+//! of object storage: an object is visible only once a pointer refers to it.
 
 use std::cmp::Ordering;
 use std::sync::Arc;

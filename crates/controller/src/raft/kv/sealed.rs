@@ -14,7 +14,7 @@ const CHUNK_HEADER_BYTES: usize = 4 + 8 + 8 + 2 + 2;
 const MAX_CHUNK_BYTES: usize = MAX_VALUE_BYTES - CHUNK_HEADER_BYTES;
 
 fn corrupt(what: impl std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("the metadata store is damaged: {what}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("the metadata store is corrupt: {what}"))
 }
 
 /// Adds a checksum to a small value.
@@ -92,7 +92,7 @@ pub(in crate::raft) fn unseal_chunk(index: u64, number: u16, value: &[u8]) -> io
         return Err(damaged("has a wrong checksum"));
     }
     if field(4, 8) != index || field(20, 2) != u64::from(number) {
-        return Err(damaged("belongs to another place"));
+        return Err(damaged("is stored under the wrong key"));
     }
     Ok(Chunk { term: field(12, 8), count: field(22, 2) as u16, piece })
 }

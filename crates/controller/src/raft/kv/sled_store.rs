@@ -144,7 +144,7 @@ fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
         Err(error) => return Err(error),
     };
     for file in unfinished {
-        tracing::info!(file = %file.display(), "removes what an interrupted start left of the metadata store's page table");
+        tracing::info!(file = %file.display(), "removing the part of the metadata store's page table that an interrupted startup left behind");
         fs::remove_file(file)?;
     }
     Ok(())
@@ -152,14 +152,14 @@ fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
 
 fn open_guarded(path: &Path) -> io::Result<sled::Db> {
     remove_unfinished_snapshots(path)?;
-    // sled panics on some kinds of damage. The error ends the start, and says what to do.
+    // sled panics on some kinds of corruption. The error fails startup, and says what to do.
     let opened = raftsman_net::panics::contain("opening the metadata store", || {
         sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).open()
     });
     match opened {
         // Keeps the error's kind: a full disk is not damage.
         Ok(opened) => Ok(opened?),
-        Err(_) => Err(io::Error::other("sled found it damaged and panicked")),
+        Err(_) => Err(io::Error::other("sled found it corrupt and panicked")),
     }
 }
 

@@ -52,7 +52,7 @@ impl Quorum {
         let change = match membership.get_node(&raft_id) {
             Some(known) if *known == node => return JoinOutcome::Joined,
             Some(known) if (known.node_id, known.directory_id) != (node.node_id, node.directory_id) => {
-                return JoinOutcome::Refused(format!("member {raft_id} is another node's"));
+                return JoinOutcome::Refused(format!("member {raft_id} belongs to another node"));
             }
             Some(_) => ChangeMembers::SetNodes(BTreeMap::from([(raft_id, node)])),
             None => {
@@ -72,7 +72,7 @@ impl Quorum {
                 }
                 if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
                     return JoinOutcome::Refused(format!(
-                        "{MAX_MEMBERS} controllers vote or are running, which is the most"
+                        "the quorum already has the maximum of {MAX_MEMBERS} voters and running observers"
                     ));
                 }
                 if !gone.is_empty() && !self.change(ChangeMembers::RemoveNodes(gone), false).await {
@@ -99,9 +99,7 @@ impl Quorum {
                  controller.quorum.voters",
                 other.node.node_id
             )),
-            None => {
-                JoinOutcome::Unreachable(format!("the active controller does not reach node {node_id} at {address}"))
-            }
+            None => JoinOutcome::Unreachable(format!("the active controller cannot reach node {node_id} at {address}")),
         })
     }
 
@@ -111,7 +109,7 @@ impl Quorum {
         let own = self.address_book.own();
         if joiner.node_id == own.node_id {
             return Some(format!(
-                "node.id {} is the active controller's own, at {}: give each node a node.id of its own, or stop that one",
+                "node.id {} is the active controller's own, at {}: give each node a unique node.id, or stop that one",
                 own.node_id,
                 self.address_book.address_of(own)
             ));
@@ -123,7 +121,7 @@ impl Quorum {
         for (id, host, port) in addresses {
             if self.answers_at(id, host, port).await {
                 return Some(format!(
-                    "node.id {} is in use by the controller at {}: give each node a node.id of its own, or stop that one",
+                    "node.id {} is in use by the controller at {}: give each node a unique node.id, or stop that one",
                     joiner.node_id,
                     format_address(host, port)
                 ));
@@ -214,7 +212,7 @@ impl Quorum {
             return;
         }
         let names: Vec<String> = removed.iter().map(|id| format!("node {} (member {id})", voters[id])).collect();
-        tracing::info!("{} votes no longer: controller.quorum.voters has no place for it", names.join(", "));
+        tracing::info!("{} is no longer a voter: it is not in controller.quorum.voters", names.join(", "));
         let next = voters.into_keys().filter(|id| !removed.contains(id)).collect();
         self.change(ChangeMembers::ReplaceAllVoters(next), retain).await;
     }

@@ -142,8 +142,9 @@ impl Quorum {
     fn check_never_joined(&self) -> Result<(), String> {
         let Some(evidence) = self.address_book.earlier_life() else { return Ok(()) };
         Err(format!(
-            "the metadata log of this node is empty, but it was in a cluster before: {evidence}; put the metadata log ({}) back \
-             from a backup, or to start anew with an empty cluster move everything in log.dirs away",
+            "the metadata log of this node is empty, but it was in a cluster before: {evidence}; restore the \
+             metadata log ({}) from a backup, or to start over with an empty cluster move everything in log.dirs \
+             away",
             self.address_book.metadata_dir().display()
         ))
     }
@@ -338,9 +339,9 @@ impl Quorum {
                 if status.code() == Code::AlreadyExists {
                     refused = Some(format!("cannot join the controllers of cluster {cluster_id}: {reason}"));
                 }
-                Some(format!("the controller at {address} answers: {reason}"))
+                Some(format!("the controller at {address} responded: {reason}"))
             }
-            Err(_) => Some(format!("the active controller at {address} did not answer")),
+            Err(_) => Some(format!("the active controller at {address} did not respond")),
         };
         search.refused.check(refused)
     }

@@ -91,7 +91,7 @@ fn sentence(own: RaftId, voters: &BTreeMap<RaftId, QuorumNode>, found: &[Descrip
             continue;
         }
         let has_lost_log = found.iter().any(|described| described.node.node_id == node.node_id);
-        let trouble = if has_lost_log { "has lost its metadata log" } else { "does not answer" };
+        let trouble = if has_lost_log { "has lost its metadata log" } else { "does not respond" };
         missing.push(format!("node {} at {} {trouble}", node.node_id, format_address(&node.host, node.port)));
     }
     let present = voters.len() - missing.len();
@@ -100,9 +100,9 @@ fn sentence(own: RaftId, voters: &BTreeMap<RaftId, QuorumNode>, found: &[Descrip
         return None;
     }
     Some(format!(
-        "there is no active controller: {} of {} controllers that vote are not enough; {}. Start those that are missing with the \
-         metadata logs they had; a lost one has to be put back from a backup. Until then no metadata changes and leaders here \
-         serve nobody",
+        "there is no active controller: {} of {} voters are not a majority; {}. Start the missing voters with their \
+         metadata logs; restore a lost log from a backup. Until then the metadata cannot change and leaders on this \
+         node serve no clients",
         present,
         voters.len(),
         missing.join(", ")
@@ -138,7 +138,7 @@ mod tests {
         let says = |found: &[Description]| sentence(1, &voters, found);
         let text = says(&[described(2, 77)]).unwrap();
         assert!(text.contains("1 of 3") && text.contains("node 2 at host2:9093 has lost its metadata log"), "{text}");
-        assert!(text.contains("node 3 at host3:9093 does not answer") && !text.contains('\n'), "{text}");
+        assert!(text.contains("node 3 at host3:9093 does not respond") && !text.contains('\n'), "{text}");
         assert_eq!(says(&[described(2, 2)]), None, "two of three elect");
     }
 }

@@ -1,4 +1,5 @@
-//! Detects mixed-up `node.id`s by the answers at the addresses of `controller.quorum.voters`. Pure.
+//! Detects mixed-up `node.id`s by the responses at the addresses of `controller.quorum.voters`.
+//! Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +29,7 @@ pub(super) fn contradiction(
     }
     let other = answer_for(&node_id).filter(|other| other.raft_id != raft_id && other.node.node_id == node_id)?;
     Some(format!(
-        "node.id {node_id} is in use by the controller at {}: give each node a node.id of its own, or stop that one",
+        "node.id {node_id} is in use by the controller at {}: give each node a unique node.id, or stop that one",
         other.address
     ))
 }

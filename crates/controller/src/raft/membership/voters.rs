@@ -1,7 +1,7 @@
 //! Changes the voters by request (KIP-853), in a quorum whose voters are not given by
 //! `controller.quorum.voters`.
 //!
-//! One change at a time, and none that leaves the quorum without a majority that answers. The
+//! One change at a time, and none that leaves the quorum without a majority that responds. The
 //! change itself needs a majority of both the earlier and the later voters, so that nothing
 //! committed is lost.
 
@@ -77,7 +77,7 @@ impl Quorum {
         };
         let membership = self.metrics().borrow().membership_config.membership().clone();
         self.replace_voters(membership.voter_ids().chain([added]).collect()).await?;
-        tracing::info!("controller {node_id} votes from now on");
+        tracing::info!("controller {node_id} is now a voter");
         Ok(())
     }
 
@@ -111,7 +111,7 @@ impl Quorum {
         }
         if !answers.iter().any(|answer| answer.raft_id == *id) {
             let address = format_address(&node.host, node.port);
-            return Ok(Candidate::NotYet(format!("Controller {node_id} does not answer at {address}.")));
+            return Ok(Candidate::NotYet(format!("Controller {node_id} does not respond at {address}.")));
         }
         Ok(match self.has_caught_up(*id, metrics) {
             true => Candidate::Ready(*id),
@@ -137,7 +137,7 @@ impl Quorum {
         let (removed, left): (BTreeSet<RaftId>, BTreeSet<RaftId>) = membership.voter_ids().partition(is_meant);
         if removed.is_empty() {
             let message = format!(
-                "Controller {node_id} with directory id {directory_id} is no voter. The voters are {}.",
+                "Controller {node_id} with directory id {directory_id} is not a voter. The voters are {}.",
                 names(membership)
             );
             return refused(ErrorCode::VoterNotFound, message);
@@ -151,8 +151,8 @@ impl Quorum {
             silent.filter_map(|id| membership.get_node(id)).map(|node| node.node_id.to_string()).collect();
         if silent.len() * 2 >= left.len() {
             let message = format!(
-                "Without controller {node_id} no majority would be left, because {} of the other {} do not answer ({}): \
-                 start them, or remove them first.",
+                "Without controller {node_id} no majority would be left, because {} of the other {} do not respond \
+                 ({}): start them, or remove them first.",
                 silent.len(),
                 left.len(),
                 silent.join(", ")
@@ -160,7 +160,7 @@ impl Quorum {
             return refused(ErrorCode::InvalidRequest, message);
         }
         self.replace_voters(left).await?;
-        tracing::info!("controller {node_id} votes no longer");
+        tracing::info!("controller {node_id} is no longer a voter");
         Ok(())
     }
 
@@ -168,7 +168,7 @@ impl Quorum {
     async fn lock_voters(&self, deadline: Instant) -> Result<MutexGuard<'_, ()>, RequestError> {
         match timeout_at(deadline, self.changing_voters.lock()).await {
             Ok(guard) => Ok(guard),
-            Err(_) => refused(ErrorCode::RequestTimedOut, "Another change of the voters is under way.".to_owned()),
+            Err(_) => refused(ErrorCode::RequestTimedOut, "Another voter change is in progress.".to_owned()),
         }
     }
 
@@ -236,7 +236,7 @@ impl Quorum {
             if let Ok(Err(status)) = timeout(JOIN_TIMEOUT, client.join(request)).await
                 && status.message() != last_refusal
             {
-                tracing::warn!("this controller asks for a vote and gets none yet: {}", status.message());
+                tracing::warn!("this controller cannot become a voter yet: {}", status.message());
                 last_refusal = status.message().to_owned();
             }
         }

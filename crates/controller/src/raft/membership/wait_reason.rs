@@ -41,16 +41,17 @@ impl WaitReason<'_> {
         }
         if let Some(evidence) = self.lost_log {
             return Some(format!(
-                "the metadata log of this node {} is empty, but it was in a cluster before ({evidence}): it waits for the controllers \
-                 that still have the log; {}. No cluster is formed anew over existing data",
+                "the metadata log of this node {} is empty, but it was in a cluster before ({evidence}): it waits \
+                 for the controllers that still have the log; {}. A new cluster is never formed over existing data",
                 self.own,
                 self.absent()
             ));
         }
         if self.listed.is_empty() {
             return Some(format!(
-                "waits for a cluster to join: none of controller.quorum.bootstrap.servers ({}) belongs to one. Start the controllers \
-                 that do; to form a new cluster, let one node name itself alone, or set controller.quorum.voters on all",
+                "waiting for a cluster to join: none of controller.quorum.bootstrap.servers ({}) belongs to one. \
+                 Start the controllers that do; to form a new cluster, let one node list only itself, or set \
+                 controller.quorum.voters on all",
                 self.bootstrap.join(", ")
             ));
         }
@@ -58,15 +59,16 @@ impl WaitReason<'_> {
             let candidate = self.others.iter().find(|other| other.raft_id == candidate);
             if candidate.is_none() {
                 return Some(format!(
-                    "has promised to form cluster {cluster_id} with a controller that does not answer any more: start it again. If \
-                     its disk is lost, stop this node {}, delete its metadata log, which is empty, and start it",
+                    "has promised to form cluster {cluster_id} with a controller that does not respond any more: \
+                     start it again. If its disk is lost, stop this node {}, delete its metadata log, which is \
+                     empty, and start it",
                     self.own
                 ));
             }
         }
         let needed = self.listed.len() / 2 + 1;
         Some(format!(
-            "waits for {needed} of the {} controllers in controller.quorum.voters to form a cluster; {}",
+            "waiting for {needed} of the {} controllers in controller.quorum.voters to form a cluster; {}",
             self.listed.len(),
             self.absent()
         ))
@@ -80,8 +82,8 @@ impl WaitReason<'_> {
                 .map(|reason| format!("cannot join the controllers of cluster {cluster} yet: {reason}"));
         }
         let mut sentence = format!(
-            "waits to join cluster {cluster}, which {} belongs to: it has no active controller, for most of its controllers are \
-             away or have lost their metadata logs",
+            "waiting to join cluster {cluster}, which {} belongs to: it has no active controller, because most of \
+             its controllers are down or have lost their metadata logs",
             name(member)
         );
         let empty: Vec<String> = self.others.iter().filter(|other| other.pristine).map(name).collect();
@@ -93,7 +95,7 @@ impl WaitReason<'_> {
         }
         let _ = write!(
             sentence,
-            "; {}. Start those that still have their logs, or put lost ones back from a backup",
+            "; {}. Start those that still have their logs, or restore lost logs from a backup",
             self.absent()
         );
         Some(sentence)
@@ -110,9 +112,9 @@ impl WaitReason<'_> {
         let absent: Vec<String> =
             listed.filter(|(_, at)| !answers(at)).map(|(id, at)| format!("node {id} at {at}")).collect();
         match absent.as_slice() {
-            [] => "all of them answer".to_owned(),
-            [one] => format!("{one} does not answer"),
-            several => format!("{} do not answer", several.join(" and ")),
+            [] => "all of them respond".to_owned(),
+            [one] => format!("{one} does not respond"),
+            several => format!("{} do not respond", several.join(" and ")),
         }
     }
 }
@@ -179,8 +181,8 @@ mod tests {
 
     #[test]
     fn missing_controllers_are_named() {
-        says(&wait_reason(&[]), &["2 of the 3", "node 2 at host2:9093 and node 3 at host3:9093 do not answer"]);
-        says(&wait_reason(&[other(2)]), &["node 3 at host3:9093 does not answer"]);
+        says(&wait_reason(&[]), &["2 of the 3", "node 2 at host2:9093 and node 3 at host3:9093 do not respond"]);
+        says(&wait_reason(&[other(2)]), &["node 3 at host3:9093 does not respond"]);
         let promised = WaitReason { promised: Some(("new", 2)), ..wait_reason(&[]) };
         says(&promised, &["promised", "cluster new", "start it again"]);
         let others = [other(2)];
@@ -217,6 +219,6 @@ mod tests {
     fn a_lost_log_is_not_replaced_by_an_empty_one() {
         let others = [other(2)];
         let lost = WaitReason { lost_log: Some("data/orders-0 is there"), ..wait_reason(&others) };
-        says(&lost, &["data/orders-0 is there", "node 3 at host3:9093", "No cluster is formed"]);
+        says(&lost, &["data/orders-0 is there", "node 3 at host3:9093", "A new cluster is never formed"]);
     }
 }

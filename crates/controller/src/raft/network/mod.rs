@@ -1,5 +1,5 @@
 //! Sends Raft's messages to other controllers. `peers` has the connections for all other requests,
-//! `address_book` the addresses, and `contacts` the times at which members last answered.
+//! `address_book` the addresses, and `contacts` the times at which members last responded.
 
 pub(super) mod address_book;
 pub(super) mod contacts;
@@ -92,7 +92,7 @@ struct LargeAppend {
 impl LargeAppend {
     async fn reply(&mut self) -> Result<Response<pb::AppendEntriesReply>, Status> {
         let ended = self.call.join_next().await.and_then(Result::ok);
-        ended.unwrap_or_else(|| Err(Status::cancelled("the append was given up")))
+        ended.unwrap_or_else(|| Err(Status::cancelled("the append was cancelled")))
     }
 }
 
@@ -111,7 +111,7 @@ impl Network {
         }
         let made = channel(&address, &self.peers.security).map(client).map_err(|error| {
             self.address_book.mark_missed(&self.node, &address);
-            Unreachable::new(&Status::invalid_argument(format!("{address} is no address: {error}")))
+            Unreachable::new(&Status::invalid_argument(format!("{address} is not a valid address: {error}")))
         })?;
         Ok(self.connection.insert((address, made)).1.clone())
     }

@@ -49,7 +49,7 @@ impl Peers {
             return Ok(client(channel.clone()));
         }
         let channel = channel(address, &self.security)
-            .map_err(|e| Status::invalid_argument(format!("{address} is no address: {e}")))?;
+            .map_err(|e| Status::invalid_argument(format!("{address} is not a valid address: {e}")))?;
         if channels.len() >= MAX_CHANNELS {
             channels.clear();
         }

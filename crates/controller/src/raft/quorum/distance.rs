@@ -1,4 +1,5 @@
-//! Measures the distance to the other controllers. openraft's speed and the timeouts depend on it.
+//! Measures the round-trip time to the other controllers. openraft's speed and the timeouts depend
+//! on it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -64,7 +65,7 @@ impl Quorum {
             pace::set_pace(pace);
             // Small changes come from a busy machine and are not logged.
             if (pace >= 2.0) != (last_pace >= 2.0) {
-                tracing::info!("answers between controllers take {farthest:.0?}: Raft's timings follow");
+                tracing::info!("the round-trip time between controllers is {farthest:.0?}: adjusting Raft's timeouts");
             }
             last_pace = pace;
             sleep(pause).await;

@@ -1,6 +1,6 @@
 //! Replaces a dead leader within tens of milliseconds.
 //!
-//! Raft's own timers need most of a second: votes are refused during the leader's lease, and a
+//! Raft's own timers need most of a second: votes are rejected during the leader's lease, and a
 //! follower waits for the lease and its own timeout. So every member keeps a stream open to the
 //! leader. If the stream breaks and a new connection fails, the leader is dead. The surviving
 //! members then tell each other how long their logs are. Each calls one election, because a
@@ -189,7 +189,7 @@ impl Quorum {
             ?survivors,
             majority_lives,
             is_best,
-            "survivors have told how far their logs go"
+            "the remaining voters have reported their log positions"
         );
         match (majority_lives, is_best) {
             (false, _) => Role::Watch,
@@ -210,7 +210,7 @@ impl Quorum {
             self.elect().await;
             let mut metrics = self.metrics();
             let has_voted = timeout(round_timeout, metrics.wait_for(|m| m.current_term > term)).await.is_ok();
-            tracing::debug!(has_voted, in_ms = called.elapsed().as_millis(), "called an election");
+            tracing::debug!(has_voted, in_ms = called.elapsed().as_millis(), "started an election");
             let pause = (*repeat).max(2 * called.elapsed()).min(round_timeout);
             if self.is_replaced(dead, pause).await || Instant::now() >= deadline {
                 return;
@@ -261,7 +261,7 @@ impl Quorum {
     /// Starts an election now.
     pub(super) async fn elect(&self) {
         if let Err(error) = self.raft.trigger().elect().await {
-            tracing::warn!(%error, "cannot call an election");
+            tracing::warn!(%error, "cannot start an election");
         }
     }
 

@@ -56,7 +56,7 @@ pub(crate) struct Quorum {
     pub(super) contacts: Arc<Contacts>,
     pub(super) catch_up: CatchUp,
     pub authorizer: Authorizer,
-    pub(super) first_users: ScramUsers,
+    pub(super) initial_users: ScramUsers,
     /// Leaders that this controller has elected although they may lack committed records.
     pub unclean_elections: Counter,
     /// Held while a request changes the voters.
@@ -112,7 +112,7 @@ fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
         replication_lag_threshold: timings.snapshot_after_entries,
         ..Config::default()
     };
-    config.validate().map_err(|e| format!("Raft's timings do not fit together: {e}"))
+    config.validate().map_err(|e| format!("Raft's timeouts are inconsistent: {e}"))
 }
 
 impl Quorum {
@@ -149,7 +149,7 @@ impl Quorum {
             contacts,
             catch_up: CatchUp::new(),
             authorizer: config.authorizer.clone(),
-            first_users: config.defaults.first_users.clone(),
+            initial_users: config.defaults.initial_users.clone(),
             changing_voters: tokio::sync::Mutex::default(),
             leader_suspected: Notify::new(),
             farthest: watch::Sender::new(Duration::ZERO),
@@ -346,9 +346,10 @@ impl Quorum {
             match (changed, stalled) {
                 (false, _) => {}
                 (true, true) => tracing::warn!(
-                    "the metadata store's disk has not answered for {waited:?}: this controller steps aside until it does"
+                    "the metadata store's disk has not responded for {waited:?}: this controller withdraws from the \
+                     quorum until it does"
                 ),
-                (true, false) => tracing::info!("the metadata store's disk answers again"),
+                (true, false) => tracing::info!("the metadata store's disk responds again"),
             }
         }
     }
@@ -365,7 +366,7 @@ impl Quorum {
 
     pub(super) fn last_log_id(&self) -> Option<LogId> {
         self.log.last_log_id().unwrap_or_else(|error| {
-            tracing::warn!(%error, "cannot say how far the log goes");
+            tracing::warn!(%error, "cannot determine the end of the log");
             None
         })
     }
@@ -399,7 +400,7 @@ impl Quorum {
     pub async fn stop(&self) {
         match tokio::time::timeout(STOP_TIMEOUT, self.raft.shutdown()).await {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => tracing::warn!(%error, "Raft did not stop in order"),
+            Ok(Err(error)) => tracing::warn!(%error, "Raft did not shut down cleanly"),
             Err(_) => tracing::warn!("Raft did not stop in time"),
         }
     }

@@ -1,6 +1,6 @@
 //! Which member of Raft this controller is, and which cluster it is bound to. Both are stored
 //! beside the log, because they have to be lost together with it. A controller that lost its log
-//! has to come back as a new member; otherwise it would vote as if it still had the entries that it
+//! has to rejoin as a new member; otherwise it would vote as if it still had the entries that it
 //! once acknowledged.
 
 use std::io;
@@ -29,7 +29,8 @@ pub(crate) enum IdentityError {
     )]
     OtherNode { found: BrokerId, expected: BrokerId },
     #[error(
-        "it belongs to directory id {found}, but meta.properties says {expected}: the directory was copied or meta.properties replaced; put the original back"
+        "it belongs to directory id {found}, but meta.properties says {expected}: the directory was copied or \
+         meta.properties replaced; restore the original"
     )]
     OtherDirectory { found: DirectoryId, expected: DirectoryId },
     #[error(

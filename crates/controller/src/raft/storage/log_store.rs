@@ -47,7 +47,7 @@ fn log_key_after(index: u64) -> Vec<u8> {
 }
 
 fn damaged(what: impl std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("the metadata log is damaged: {what}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("the metadata log is corrupt: {what}"))
 }
 
 fn parse_log_key(key: &[u8]) -> io::Result<(u64, u16)> {
@@ -70,7 +70,7 @@ impl Partial {
     fn take(&mut self, chunk: u16, value: &[u8]) -> io::Result<()> {
         let read = unseal_chunk(self.index, chunk, value)?;
         if chunk != self.next || (chunk > 0 && (read.term, read.count) != (self.term, self.count)) {
-            return Err(damaged(format_args!("the parts of entry {} do not fit together", self.index)));
+            return Err(damaged(format_args!("the parts of entry {} are inconsistent", self.index)));
         }
         (self.term, self.count) = (read.term, read.count);
         self.next += 1;

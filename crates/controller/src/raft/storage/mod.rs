@@ -47,8 +47,8 @@ pub(crate) enum OpenError {
     /// There is not enough disk space, or there are too few file descriptors, to open it. That does
     /// not mean that it is damaged.
     #[error(
-        "{reason}\nThe metadata log in {path} cannot be opened for want of {lacks}. Nothing is wrong with what is in it: {remedy}, \
-         and start the node again."
+        "{reason}\nThe metadata log in {path} cannot be opened for lack of {lacks}. Its contents are intact: \
+         {remedy}, and start the node again."
     )]
     Lacks {
         path: std::path::PathBuf,
@@ -77,9 +77,10 @@ impl OpenError {
 fn what_to_do(path: &Path) -> String {
     let path = path.display();
     format!(
-        "The metadata log in {path} cannot be opened. If another process uses it, stop that one. Otherwise, if a majority of the other \
-         controllers is up, stop this node, move {path} away and start it again: it comes back as a new member and copies \
-         the metadata from them. If this is the only controller, put {path} back from a backup."
+        "The metadata log in {path} cannot be opened. If another process uses it, stop that one. Otherwise, if a \
+         majority of the other controllers is up, stop this node, move {path} away and start it again: it rejoins as \
+         a new member and copies the metadata from them. If this is the only controller, restore {path} from a \
+         backup."
     )
 }
 

@@ -1,4 +1,4 @@
-//! Keeps the metadata from other users of the machine: it holds credentials and passwords.
+//! Restricts file permissions on the metadata, which holds credentials and passwords.
 
 use std::fs::{self, Permissions};
 use std::io;

@@ -6,8 +6,8 @@ use rustix::io::Errno;
 /// temporary, and nothing is damaged.
 pub(super) fn shortage(error: &io::Error) -> Option<(&'static str, &'static str)> {
     match Errno::from_io_error(error)? {
-        Errno::NOSPC | Errno::DQUOT => Some(("room on its disk", "make some")),
-        Errno::MFILE | Errno::NFILE => Some(("open files", "raise the limit of them")),
+        Errno::NOSPC | Errno::DQUOT => Some(("disk space", "make some")),
+        Errno::MFILE | Errno::NFILE => Some(("open files", "raise the limit (ulimit -n)")),
         _ => None,
     }
 }

@@ -28,7 +28,7 @@ const SUFFIX: &str = "snapshot";
 const PART_BYTES: usize = 192 << 10;
 
 fn damaged(what: impl std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("the metadata snapshot is damaged: {what}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("the metadata snapshot is corrupt: {what}"))
 }
 
 /// The parts of an image's snapshot. There is at least one, and the last one is marked.
@@ -82,7 +82,7 @@ fn pull<M: Message + Default>(bytes: &mut Bytes) -> io::Result<M> {
 
 /// Checks the checksum and returns the head and the parts.
 fn open(bytes: &[u8]) -> io::Result<(pb::SnapshotMeta, Bytes)> {
-    let body = bytes.strip_prefix(MAGIC).ok_or_else(|| damaged("it does not start as one"))?;
+    let body = bytes.strip_prefix(MAGIC).ok_or_else(|| damaged("its header is invalid"))?;
     let (body, crc) = body.split_last_chunk::<4>().ok_or_else(|| damaged("it ends early"))?;
     if u32::from_be_bytes(*crc) != crc32c(&[MAGIC, body]) {
         return Err(damaged("its checksum is wrong"));

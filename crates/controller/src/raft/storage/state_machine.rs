@@ -202,13 +202,13 @@ where
         match work().await {
             Err(error) if passes(&error) => {
                 if !std::mem::replace(&mut has_failed, true) {
-                    tracing::warn!("cannot {what} of the metadata, it is tried again until it works: {error}");
+                    tracing::warn!("cannot {what} of the metadata, retrying: {error}");
                 }
                 tokio::time::sleep(RETRY).await;
             }
             done => {
                 if has_failed && done.is_ok() {
-                    tracing::info!("could {what} of the metadata at last");
+                    tracing::info!("a retry to {what} of the metadata succeeded");
                 }
                 return done;
             }

@@ -1,4 +1,4 @@
-//! A metadata directory without a running Raft, for a takeover from Kafka and for the way back.
+//! A metadata directory without a running Raft, for a takeover from Kafka and for a rollback.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Cursor};

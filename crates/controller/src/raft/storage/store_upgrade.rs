@@ -31,7 +31,8 @@ pub(super) fn open_store(path: &Path) -> io::Result<SledStore> {
             return Err(error);
         }
         tracing::warn!(
-            "the metadata store of an earlier release is used as it is, there is no room to rewrite it: {error}"
+            "the metadata store of an earlier release is used as it is, because there is not enough disk space to \
+             rewrite it: {error}"
         );
         return Ok(store);
     }

@@ -183,7 +183,7 @@ async fn a_log_without_the_snapshot_it_was_purged_for_says_what_to_do() {
     }
     std::fs::remove_dir_all(home.path().join("snapshots")).unwrap();
     let error = Storage::open(home.path(), NODE, DIRECTORY, None).err().unwrap().to_string();
-    assert!(error.contains("purged up to entry 0") && error.contains("comes back as a new member"), "{error}");
+    assert!(error.contains("purged up to entry 0") && error.contains("rejoins as a new member"), "{error}");
 }
 
 /// openraft would take an error for the end of Raft on this node.
@@ -299,7 +299,7 @@ fn a_store_that_is_damaged_or_not_ours_says_what_to_do() {
 
     std::fs::write(home.path().join("store/conf"), b"no configuration of sled's").unwrap();
     let damaged = Storage::open(home.path(), NODE, DIRECTORY, None).err().unwrap();
-    assert!(damaged.to_string().contains("comes back as a new member"), "{damaged}");
+    assert!(damaged.to_string().contains("rejoins as a new member"), "{damaged}");
 }
 
 #[test]
@@ -307,7 +307,7 @@ fn a_shortage_of_space_or_files_is_not_reported_as_damage() {
     for (code, lacks) in [(28, "make some"), (122, "make some"), (24, "limit"), (23, "limit")] {
         let error = OpenError::of(Path::new("/data"), std::io::Error::from_raw_os_error(code));
         let text = error.to_string();
-        assert!(text.contains(lacks) && text.contains("Nothing is wrong"), "{text}");
+        assert!(text.contains(lacks) && text.contains("Its contents are intact"), "{text}");
         assert!(!text.contains("backup"), "nobody is to move anything away: {text}");
     }
     let damaged = OpenError::of(Path::new("/data"), std::io::Error::from_raw_os_error(5));

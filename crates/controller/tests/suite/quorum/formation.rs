@@ -34,13 +34,13 @@ async fn a_new_cluster_registers_the_features_of_all_its_controllers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_new_cluster_has_the_first_users_of_all_that_form_it() {
+async fn a_new_cluster_has_the_initial_users_of_all_that_form_it() {
     let mut quorum = Quorum::of(3);
     let mechanism = raftsman_types::ScramMechanism::Sha256;
     let credential = raftsman_sasl::scram_credential(mechanism, b"salted", b"salt", 4096);
     for (index, name) in [(0, "ann"), (1, "bob")] {
         let mut config = quorum.config(index);
-        config.defaults.first_users.insert((name.into(), mechanism), credential.clone().into());
+        config.defaults.initial_users.insert((name.into(), mechanism), credential.clone().into());
         quorum.nodes[index].try_start(config).unwrap();
     }
     quorum.nodes[0].until("formed", |h| h.cluster_id.is_some()).await;
@@ -99,12 +99,13 @@ async fn the_configured_cluster_id_is_taken() {
 async fn a_node_of_another_cluster_stops_and_names_both() {
     let quorum = Quorum::started(1).await;
     let ours = quorum.nodes[0].until("formed", |h| h.cluster_id.is_some()).await.cluster_id.unwrap();
-    let mut stranger = Node::new(9);
+    let mut non_member = Node::new(9);
     let bootstrap_servers = vec![(quorum.nodes[0].host.clone(), quorum.nodes[0].port)];
-    let config = ControllerConfig { bootstrap_servers, cluster_id: Some("strangers".into()), ..stranger.config() };
-    stranger.try_start(config).unwrap();
-    let failure = stranger.until("failed", |h| h.failure.is_some()).await.failure.unwrap();
-    assert!(failure.contains("strangers") && failure.contains(&*ours), "{failure}");
+    let config =
+        ControllerConfig { bootstrap_servers, cluster_id: Some("foreign-cluster".into()), ..non_member.config() };
+    non_member.try_start(config).unwrap();
+    let failure = non_member.until("failed", |h| h.failure.is_some()).await.failure.unwrap();
+    assert!(failure.contains("foreign-cluster") && failure.contains(&*ours), "{failure}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,5 +5,5 @@ mod cluster;
 mod distance;
 mod failover;
 mod formation;
-mod strangers;
+mod untrusted_clients;
 mod voters;

@@ -110,8 +110,8 @@ async fn controllers_get_a_vote_and_lose_it() {
     until_voters(&[&first, &second, &third], 1, 2).await;
     let all = [&first, &second, &third];
 
-    let stranger = Node::new(9);
-    let (code, message) = add(&all, &stranger, 3_000).await;
+    let non_member = Node::new(9);
+    let (code, message) = add(&all, &non_member, 3_000).await;
     assert!(code == ErrorCode::RequestTimedOut && message.contains("has not joined"), "{message}");
     let wiped = Node::new(2);
     let (code, message) = add(&all, &wiped, 10_000).await;

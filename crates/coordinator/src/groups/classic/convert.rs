@@ -1,4 +1,4 @@
-//! Classic groups that become consumer groups, and back, while their members go on (KIP-848).
+//! Online migration between classic groups and consumer groups (KIP-848).
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;

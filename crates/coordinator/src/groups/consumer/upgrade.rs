@@ -1,4 +1,4 @@
-//! A classic group becomes a consumer group while its members go on (KIP-848).
+//! Online upgrade of a classic group to a consumer group (KIP-848).
 
 use std::sync::Arc;
 

@@ -78,7 +78,7 @@ fn check_topology(topology: &Topology) -> Result<(), Refusal> {
     }
     if names > MAX_TOPICS {
         return invalid(format!(
-            "The topology names {names} topics, and {MAX_TOPICS} are the most: split the application."
+            "The topology names {names} topics, but the maximum is {MAX_TOPICS}: split the application."
         ));
     }
     Ok(())

@@ -1,5 +1,5 @@
 //! Tasks that have read a topic which was deleted. Their positions mean nothing in a new topic of
-//! the same name, so their members give them up, and get them again to start from the beginning.
+//! the same name, so their members revoke them, and get them again to start from the beginning.
 
 use std::collections::{BTreeMap, BTreeSet};
 

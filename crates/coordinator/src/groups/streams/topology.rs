@@ -155,7 +155,7 @@ impl<'a> Counts<'a> {
             if found.is_empty() {
                 let topics = listed(open, TOPICS_IN_MESSAGES);
                 return Err(TopologyError::Invalid(format!(
-                    "Nothing says how many partitions these topics need: {topics}."
+                    "Cannot determine the number of partitions of these topics: {topics}."
                 )));
             }
             self.between.extend(found.into_iter().map(|(name, count)| (name, Some(count))));
@@ -205,7 +205,7 @@ impl<'a> Counts<'a> {
         if all_fixed.values().any(|count| *count != Some(common)) {
             let each = all_fixed.iter().map(|(name, count)| format!("{name} has {}", count.unwrap_or_default()));
             let each = each.collect::<Vec<_>>().join(", ");
-            let message = format!("Topics that are read together need the same number of partitions: {each}.");
+            let message = format!("Copartitioned topics need the same number of partitions: {each}.");
             return Err(TopologyError::WronglyPartitioned(message));
         }
         self.between.extend(between.into_iter().map(|topic| (&topic.name, Some(common))));
@@ -321,15 +321,12 @@ mod tests {
         let cases: &[(&[&str], &str)] = &[
             (&["in none", "also"], "Source topics also, none are missing."),
             (&["in ; r", "; ; r"], "The internal topic r has 4 partitions, and needs 3."),
-            (
-                &["in wide joined"],
-                "Topics that are read together need the same number of partitions: in has 3, wide has 5.",
-            ),
+            (&["in wide joined"], "Copartitioned topics need the same number of partitions: in has 3, wide has 5."),
             (
                 &["in ; ; a=2 joined"],
                 "Number of partitions [2] of repartition topic [a] doesn't match number of partitions [3] of the source topic.",
             ),
-            (&["in ; ; a"], "Nothing says how many partitions these topics need: a."),
+            (&["in ; ; a"], "Cannot determine the number of partitions of these topics: a."),
             (&[""], "Subtopology 0 reads no topic."),
         ];
         for (lines, expected) in cases {

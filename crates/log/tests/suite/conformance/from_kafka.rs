@@ -185,7 +185,7 @@ fn a_forecast_has_the_room_that_old_messages_need_and_those_that_are_damaged() {
     assert!(torn.needed_bytes() > (64 << 20) + torn.bytes);
     std::fs::write(place.path().join(name(2, "log")), stored_batch(1, 2, 0)).unwrap();
     let damaged = forecast(place.path());
-    assert!(matches!(&damaged.problems[..], [it] if it.contains("0.log is damaged at position")), "{damaged:?}");
+    assert!(matches!(&damaged.problems[..], [it] if it.contains("0.log is corrupt at position")), "{damaged:?}");
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! Changes of remote logs on their way to the controller. Repeating one is harmless, so each is sent
-//! until the controller has taken it or the metadata shows that it no longer matters.
+//! Sends changes of remote logs to the controller. They are idempotent, so each is retried until
+//! the controller accepts it or the metadata shows that it is obsolete.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};

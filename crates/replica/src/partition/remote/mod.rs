@@ -1,4 +1,4 @@
-//! A replica's records in the bucket. `raftsman-tiering` has the formats and the rules.
+//! A replica's records in object storage. `raftsman-tiering` has the formats and the rules.
 //!
 //! The [`Log`](raftsman_log::Log) stays local, and followers know only that. A leader shows clients
 //! both parts as one log (`reading`), and runs the partition's copier (`copying`). Nothing here

@@ -21,7 +21,7 @@ public final class Meters {
             "kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec,ackType=Renew"),
         "kafka_server_sharegroupmetrics_recordacknowledgements_total{ackType=\"Renew\"}");
 
-    private static final String EXPIRED = "after the session's end";
+    private static final String EXPIRED = "after the session expired";
     /** Kafka's counters of logins, each with the words of the log lines that stand for it. */
     private static final Map<String, String> LOGINS = Map.of(
         "successful-authentication-total", "audit: login accepted",

@@ -1,6 +1,6 @@
-//! Leaves out the batches that compaction has emptied. Logs keep their headers for producers and for
+//! Omits the batches that compaction has emptied. Logs keep their headers for producers and for
 //! recovery, but consumers do not need them: kafka-go panics at two in a row, and does not get past
-//! an answer that has nothing else.
+//! a response that has nothing else.
 
 use bytes::Bytes;
 use raftsman_records::BatchHeader;

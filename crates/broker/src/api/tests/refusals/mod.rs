@@ -66,7 +66,7 @@ use super::sole::{AT, SoleBroker};
 use crate::api::{controllers, registry};
 
 const CLIENT: &str = "ANONYMOUS";
-const STRANGER: &str = "stranger";
+const OTHER_USER: &str = "other-user";
 
 const TOPIC: &str = "orders";
 const TOPIC_ID: Uuid = AT.topic_id.0;
@@ -162,7 +162,7 @@ async fn check<R: Request<Response: Debug>>(
     let first = request();
     STEPS.with_borrow_mut(|steps| steps.extend(walk::steps(&first)));
     let mut first = Some(first);
-    let mut cases = vec![(CLIENT, rights.to_vec(), true), (STRANGER, rights.to_vec(), false)];
+    let mut cases = vec![(CLIENT, rights.to_vec(), true), (OTHER_USER, rights.to_vec(), false)];
     cases.extend(rights.iter().map(|kept| (CLIENT, rights.iter().copied().filter(|r| r != kept).collect(), false)));
     let mut failures = Vec::new();
     for (user, denied, is_refused) in cases {

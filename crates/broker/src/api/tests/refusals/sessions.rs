@@ -38,10 +38,10 @@ async fn a_fetch_session_belongs_to_its_principal_and_ends_reading_with_the_righ
         let request = message!(fetch::FetchRequest { session_id: id, session_epoch: epoch });
         ask_as(broker, &user(name), &request, 12).await.unwrap()
     };
-    assert_eq!(next(STRANGER, 1).await.error_code, ErrorCode::FetchSessionIdNotFound.code());
-    next(STRANGER, -1).await;
+    assert_eq!(next(OTHER_USER, 1).await.error_code, ErrorCode::FetchSessionIdNotFound.code());
+    next(OTHER_USER, -1).await;
     let answer = next(CLIENT, 1).await;
-    assert_eq!((answer.error_code, answer.responses.len()), (0, 0), "the stranger has not ended it");
+    assert_eq!((answer.error_code, answer.responses.len()), (0, 0), "the other user has not ended it");
     deny(broker, CLIENT, &[(Operation::Read, T)]);
     assert_eq!(next(CLIENT, 2).await.responses[0].partitions[0].error_code, 29);
 }
@@ -63,7 +63,7 @@ async fn a_share_session_belongs_to_its_principal_and_ends_reading_with_the_righ
         })
     };
     for epoch in [1, 0, -1] {
-        let answer = ask_as(broker, &user(STRANGER), &next(epoch), 2).await.unwrap();
+        let answer = ask_as(broker, &user(OTHER_USER), &next(epoch), 2).await.unwrap();
         assert_eq!(answer.error_code, ErrorCode::ShareSessionNotFound.code(), "epoch {epoch}");
     }
     deny(broker, CLIENT, &[(Operation::Read, T)]);
@@ -83,8 +83,8 @@ async fn a_stolen_producer_id_is_useless() {
         })
     };
     prepare(broker, produce(TRANSACTION, 0), 11, |r| r.responses[0].partition_responses[0].error_code).await;
-    deny(broker, STRANGER, &[(Operation::Write, X)]);
-    let thief = user(STRANGER);
+    deny(broker, OTHER_USER, &[(Operation::Write, X)]);
+    let thief = user(OTHER_USER);
     for (name, code) in [(TRANSACTION, 53), ("own", ErrorCode::InvalidProducerIdMapping.code())] {
         for version in [11, 12] {
             let answer = ask_as(broker, &thief, &produce(name, 1), version).await.unwrap();
@@ -150,7 +150,7 @@ async fn the_acls_of_a_topic_hinder_anonymous_clients_but_no_anonymous_broker() 
     let of_broker = format!("{}{}-{}", raftsman_net::BROKER_CLIENT_PREFIX, known.id, known.incarnation.0);
     let request = message!(metadata::MetadataRequest { topics: [{ name: TOPIC }] });
     let code = async |client_id: &str, closed: &[Resource<'_>]| {
-        let acls = closed.iter().map(|resource| raftsman_metadata::Acl::allow(STRANGER, Operation::All, *resource));
+        let acls = closed.iter().map(|resource| raftsman_metadata::Acl::allow(OTHER_USER, Operation::All, *resource));
         change_metadata(broker, |image| image.acls = acls.collect());
         let caller = user(CLIENT).with_client_id(Some(client_id));
         ask_as(broker, &caller, &request, 12).await.unwrap().topics[0].error_code
@@ -162,7 +162,7 @@ async fn the_acls_of_a_topic_hinder_anonymous_clients_but_no_anonymous_broker() 
 async fn only_a_node_on_its_own_listener_may_ask_for_a_user_of_the_console() {
     let sole = coordinator();
     let broker = &sole.broker;
-    deny(broker, STRANGER, &[(Operation::Describe, T), (Operation::ClusterAction, C)]);
+    deny(broker, OTHER_USER, &[(Operation::Describe, T), (Operation::ClusterAction, C)]);
     let request = message!(metadata::MetadataRequest { topics: [{ name: TOPIC }] });
     let known = broker.state.metadata.load().brokers.values().next().unwrap().incarnation;
     let code = async |connection: Caller, named| {
@@ -170,8 +170,8 @@ async fn only_a_node_on_its_own_listener_may_ask_for_a_user_of_the_console() {
         ask_as(broker, &caller, &request, 12).await.ok().map(|answer| answer.topics[0].error_code)
     };
     assert_eq!(code(user("node"), CLIENT).await, Some(0));
-    assert_eq!(code(user("node"), STRANGER).await, Some(29));
-    assert_eq!(code(user(STRANGER), CLIENT).await, None);
+    assert_eq!(code(user("node"), OTHER_USER).await, Some(29));
+    assert_eq!(code(user(OTHER_USER), CLIENT).await, None);
     assert_eq!(code(Caller { listener: Some("OUTSIDE".into()), ..user("node") }, CLIENT).await, None);
     let guessed = console_client_id(raftsman_types::IncarnationId::ZERO, Some(&user(CLIENT)));
     assert!(ask_as(broker, &user("node").with_client_id(Some(&guessed)), &request, 12).await.is_err());

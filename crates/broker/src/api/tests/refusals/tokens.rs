@@ -2,12 +2,7 @@
 
 use bytes::Bytes;
 use raftsman_metadata::{Authorizer, AuthorizerSettings, DelegationToken, MetadataRecord};
-<<<<<<< crates/broker/src/api/tests/refusals/tokens.rs
-use raftsman_net::{CloseReason, ConnectionDispatcher, Dispatched, ListenerSecurity};
-=======
-use raftsman_net::SecurityProtocol;
-use raftsman_net::{Close, ConnectionDispatcher, Dispatched, ListenerSecurity};
->>>>>>> /tmp/w/l/build-time
+use raftsman_net::{CloseReason, ConnectionDispatcher, Dispatched, ListenerSecurity, SecurityProtocol};
 use raftsman_protocol::messages::describe_delegation_token::DescribeDelegationTokenRequest;
 use raftsman_sasl::{Credentials, TokenKey, token_digest, token_password};
 use raftsman_types::{Caller, DirectoryId, Principal, Uuid};
@@ -71,7 +66,7 @@ fn all() -> DescribeDelegationTokenRequest {
 #[tokio::test]
 pub(super) async fn who_sees_a_token() {
     let broker = with_token(Some("key"));
-    for (name, seen) in [("ann", 1), ("bob", 1), ("cy", 1), (STRANGER, 0)] {
+    for (name, seen) in [("ann", 1), ("bob", 1), ("cy", 1), (OTHER_USER, 0)] {
         assert_eq!(describe(&broker, user(name), &all()).await, (0, seen), "{name}");
     }
     let rights = [
@@ -79,8 +74,8 @@ pub(super) async fn who_sees_a_token() {
         (Operation::DescribeTokens, Resource::User("User:ann")),
     ];
     for (denied, seen) in [(&rights[..], 0), (&rights[..1], 1), (&rights[1..], 1)] {
-        deny(&broker, STRANGER, denied);
-        assert_eq!(describe(&broker, user(STRANGER), &all()).await, (0, seen), "{denied:?}");
+        deny(&broker, OTHER_USER, denied);
+        assert_eq!(describe(&broker, user(OTHER_USER), &all()).await, (0, seen), "{denied:?}");
     }
     let checked =
         rights.map(|(operation, resource)| (ApiKey::DescribeDelegationToken, (operation, resource.resource_type())));

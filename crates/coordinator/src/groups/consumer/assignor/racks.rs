@@ -1,6 +1,6 @@
-//! Brings partitions to members in a rack that has one of their replicas (KIP-881), so that they
-//! can be read without traffic between racks. Only members with the same subscription trade, and
-//! shares stay as equal as they are.
+//! Rack awareness: assigns partitions to members in a rack that has one of their replicas
+//! (KIP-881), so that they can be read without traffic between racks. Only members with the same
+//! subscription trade, and shares stay as equal as they are.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Strangers at the controllers' listeners.
+//! Untrusted clients at the controllers' listeners.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::quorum::brokers::{create_topic, register, session};
 use crate::quorum::cluster::{LIMIT, Quorum};
 
 /// An address that no test's node has.
-const STRANGER: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 255, 0, 9));
+const UNTRUSTED_CLIENT: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 255, 0, 9));
 
 async fn connect(from: IpAddr, to: SocketAddr) -> TcpStream {
     let socket = TcpSocket::new_v4().unwrap();
@@ -42,12 +42,12 @@ async fn until_let_in(from: IpAddr, to: SocketAddr) {
     timeout(LIMIT, trying).await.unwrap_or_else(|_| panic!("waited {LIMIT:?} in vain for {from} to be let in"));
 }
 
-/// Connects until the stranger has `places` and is hung up on whenever it comes again. What is answered holds the places.
+/// Connects until the untrusted client has `places` and is hung up on whenever it comes again. What is answered holds the places.
 async fn fill(to: SocketAddr, places: usize) -> JoinSet<()> {
     const TOO_MANY: usize = 5;
     let mut connections = JoinSet::new();
     for _ in 0..places + TOO_MANY {
-        connections.spawn(until_the_end(connect(STRANGER, to).await));
+        connections.spawn(until_the_end(connect(UNTRUSTED_CLIENT, to).await));
     }
     for _ in 0..TOO_MANY {
         timeout(LIMIT, connections.join_next()).await.expect("more than its places end at once");
@@ -57,16 +57,16 @@ async fn fill(to: SocketAddr, places: usize) -> JoinSet<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn strangers_fill_the_listeners_and_the_quorum_and_a_broker_go_on() {
+async fn untrusted_clients_fill_the_listeners_and_the_quorum_and_a_broker_go_on() {
     let mut quorum = Quorum::patient(3);
-    // Strangers stay as long as they like here: it is their number that is limited.
+    // Untrusted clients stay as long as they like here: it is their number that is limited.
     quorum.listener_limits = ListenerLimits { max_connections: 64, handshake_timeout: Duration::from_secs(3600) };
-    let mut strangers = Vec::new();
+    let mut untrusted_clients = Vec::new();
     for index in 0..3 {
         quorum.start(index);
         let node = &quorum.nodes[index];
         // Half of what is for all.
-        strangers.push(fill(format!("{}:{}", node.host, node.port).parse().unwrap(), 24).await);
+        untrusted_clients.push(fill(format!("{}:{}", node.host, node.port).parse().unwrap(), 24).await);
     }
     let active = quorum.until_whole().await;
     let mut client = quorum.nodes[active].client().await;
@@ -83,8 +83,8 @@ async fn strangers_fill_the_listeners_and_the_quorum_and_a_broker_go_on() {
     let mut broker = session(&mut client, 2, epoch).await;
     broker.until_unfenced().await;
     create_topic(&mut client, 2, epoch, "after").await;
-    let mut running = strangers.iter_mut().enumerate().filter(|(index, _)| *index != active);
-    assert!(running.all(|(_, held)| held.try_join_next().is_none()), "the strangers were there all the time");
+    let mut running = untrusted_clients.iter_mut().enumerate().filter(|(index, _)| *index != active);
+    assert!(running.all(|(_, held)| held.try_join_next().is_none()), "the untrusted clients were there all the time");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -99,12 +99,12 @@ async fn a_full_house_has_room_for_the_addresses_of_voters_and_registered_broker
     let mut client = node.client().await;
     register(&mut client, 1).await;
 
-    let mut strangers = JoinSet::new();
+    let mut untrusted_clients = JoinSet::new();
     for last in 1..=40 {
-        strangers.spawn(until_the_end(connect([127, 255, 1, last].into(), to).await));
+        untrusted_clients.spawn(until_the_end(connect([127, 255, 1, last].into(), to).await));
     }
     for _ in 0..28 {
-        timeout(LIMIT, strangers.join_next()).await.expect("no more than 12 places are for all");
+        timeout(LIMIT, untrusted_clients.join_next()).await.expect("no more than 12 places are for all");
     }
     until_let_in(Ipv4Addr::LOCALHOST.into(), to).await;
     until_let_in(node.host.parse().unwrap(), to).await;

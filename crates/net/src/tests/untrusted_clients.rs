@@ -1,4 +1,4 @@
-//! What strangers may not do to others, over real sockets.
+//! What untrusted clients may not do to others, over real sockets.
 
 use std::cell::RefCell;
 use std::io::{ErrorKind, Read, Write};

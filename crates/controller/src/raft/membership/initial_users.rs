@@ -1,0 +1,39 @@
+//! Collects the initial users of all controllers, so that it does not matter which one forms the
+//! cluster.
+
+use futures::future::join_all;
+use raftsman_metadata::ScramUsers;
+use raftsman_rpc::{raft as pb, users_from_pb};
+use tokio::time::timeout;
+
+use crate::raft::quorum::Quorum;
+use crate::raft::quorum::description::ASK_TIMEOUT;
+use crate::raft::types::{QuorumNode, RaftId};
+
+/// A busy controller may answer late.
+const ATTEMPTS: usize = 3;
+
+impl Quorum {
+    /// The first users of the other members that answer.
+    pub async fn survey_initial_users(&self) -> ScramUsers {
+        let membership = self.metrics().borrow().membership_config.membership().clone();
+        let others = membership.nodes().filter(|(id, _)| **id != self.identity.raft_id());
+        let answers = join_all(others.map(|(id, node)| self.initial_users_of(*id, node))).await;
+        answers.into_iter().flatten().flatten().collect()
+    }
+
+    async fn initial_users_of(&self, id: RaftId, node: &QuorumNode) -> Option<ScramUsers> {
+        for _ in 0..ATTEMPTS {
+            let mut client = self.peers.client(&self.address_book.address_of(node)).ok()?;
+            if let Ok(Ok(reply)) = timeout(ASK_TIMEOUT, client.describe_member(pb::DescribeMemberRequest {})).await {
+                let member = Some(reply.into_inner()).filter(|member| member.raft_id == id)?;
+                let users = users_from_pb(&member.first_users);
+                let left_out = |error: &_| {
+                    tracing::error!("the initial users of controller {} are ignored: {error}", node.node_id)
+                };
+                return users.inspect_err(left_out).ok();
+            }
+        }
+        None
+    }
+}
