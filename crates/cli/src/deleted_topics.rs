@@ -1,4 +1,4 @@
-//! `raftsman topics`: lists deleted topics and brings them back.
+//! `raftsman topics`: lists and recovers deleted topics.
 
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime};
@@ -12,7 +12,7 @@ use raftsman_protocol::messages::describe_configs::{
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{ConnectionArguments, Table, TableStyle, describe_unserved};
 use raftsman_tools::output::say;
-use raftsman_types::{TopicId, TopicPartition, Uuid};
+use raftsman_types::{TopicId, TopicPartition, Uuid, WallTime};
 
 const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 /// How long the brokers may take to open the replicas.
@@ -29,16 +29,16 @@ pub struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// List the deleted topics that can be brought back.
+    /// List the deleted topics that can be recovered.
     Deleted,
-    /// Bring a deleted topic back, with its records and settings.
+    /// Recover a deleted topic with its records and settings.
     Undelete {
-        /// The name that the topic had.
+        /// Name of the deleted topic.
         name: String,
-        /// Give it this name, for example because the old one is in use again.
+        /// Recover the topic under this name, for example because the original name is in use.
         #[arg(long = "as", value_name = "NEW_NAME")]
         new_name: Option<String>,
-        /// Which one, if several deleted topics had the name.
+        /// Topic ID, if several deleted topics had the same name.
         #[arg(long, value_name = "ID", allow_hyphen_values = true)]
         topic_id: Option<String>,
     },
@@ -97,8 +97,7 @@ fn parse(entry: &DescribeConfigsResourceResult) -> Option<DeletedTopic> {
 }
 
 fn table<'a>(topics: impl Iterator<Item = &'a DeletedTopic>) -> Table {
-    let since_1970 = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let now_ms = i64::try_from(since_1970.as_millis()).unwrap_or(i64::MAX);
+    let now_ms = WallTime::from(SystemTime::now()).0;
     let titles = ["TOPIC", "TOPIC-ID", "PARTITIONS", "DELETED", "KEPT-FOR", "RECORDS"];
     let mut table = Table::new(TableStyle::Blanks, &titles.map(|title| (title, 0)));
     for topic in topics {
@@ -133,8 +132,9 @@ fn choose<'a>(deleted: &'a [DeletedTopic], name: &str, id: Option<&str>) -> Resu
     match deleted.iter().filter(is_meant).collect::<Vec<_>>()[..] {
         [only] => Ok(only),
         [] => Err(Failure::Said(format!(
-            "no deleted topic {name}{} can be brought back; `raftsman topics deleted` lists those that can. They are kept \
-             for deleted.topic.retention.ms, once raftsman.metadata.version is 2. If there is a backup, use raftsman restore",
+            "no deleted topic {name}{} can be recovered; `raftsman topics deleted` lists those that can. They are \
+             kept for deleted.topic.retention.ms, once raftsman.metadata.version is 2. If there is a backup, use \
+             raftsman restore",
             id.map(|id| format!(" with the id {id}")).unwrap_or_default()
         ))),
         ref several => {

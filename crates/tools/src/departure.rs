@@ -1,7 +1,8 @@
-//! Warnings about a broker that leaves, for `raftsman balance --drain` and
-//! `kafka-cluster unregister`.
+//! Warnings about decommissioning a broker, for `raftsman balance --drain` and `kafka-cluster
+//! unregister`.
 
 use raftsman_client::{Client, Metadata};
+use raftsman_types::listed_of;
 
 /// A warning if the broker is also a voter of the metadata quorum, or if that is unknown.
 pub async fn vote_warning(client: &Client, id: i32, servers: &str) -> Option<String> {
@@ -24,7 +25,9 @@ fn describe_vote(id: i32, voters: usize, cluster: &str) -> String {
         1 => format!("Node {id} is also the only voter of the quorum. Add another controller before it stops."),
         _ => format!(
             "Node {id} is also one of {voters} voters of the quorum, and stays one. While it is\n\
-             stopped, {consequence}. To take its vote:\n  {remove}"
+             stopped, {consequence}. For a static quorum, see docs/quorum-changes.md.\n\
+             To remove it from a dynamic quorum:\n  \
+             {remove}"
         ),
     }
 }
@@ -47,10 +50,9 @@ pub fn replica_warning(metadata: &Metadata, id: i32, servers: &str) -> Option<St
     if !only.is_empty() {
         let first: Vec<String> = only.iter().take(10).map(|(name, p)| format!("{name}-{}", p.index)).collect();
         lines.push(format!(
-            "{} of them have no other replica in sync, so they cannot be read, written or moved without its disks: {}{}",
+            "{} of them have no other replica in sync, so they cannot be read, written or moved without its disks: {}",
             only.len(),
-            first.join(", "),
-            if only.len() > first.len() { ", …" } else { "" }
+            listed_of(&first, only.len())
         ));
     }
     Some(lines.join("\n"))

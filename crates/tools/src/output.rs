@@ -1,6 +1,8 @@
 use std::fmt;
 use std::io::{self, ErrorKind, Write, stderr, stdout};
 
+use raftsman_types::plural;
+
 /// Prints a line like `println!`, but does not panic if the pipe is closed, for example by `head`:
 /// the command's work and exit code still count.
 #[macro_export]
@@ -39,7 +41,7 @@ pub fn unless_closed(written: io::Result<()>) -> io::Result<()> {
 
 /// `1 replica`, `2 replicas`.
 pub fn count(number: usize, what: &str) -> String {
-    format!("{number} {what}{}", if number == 1 { "" } else { "s" })
+    format!("{number} {what}{}", plural(number))
 }
 
 /// How the user calls this program.

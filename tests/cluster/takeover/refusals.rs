@@ -40,7 +40,7 @@ fn damaged_metadata_and_wrong_directories_are_named() {
     fs::write(&snapshot, &whole[..whole.len() - 9]).unwrap();
     assert_refused(node, &[name, "truncated"]);
     fs::write(&snapshot, [&whole[..200], b"x", &whole[201..]].concat()).unwrap();
-    assert_refused(node, &[name, "damaged"]);
+    assert_refused(node, &[name, "corrupt"]);
     fs::write(&snapshot, whole).unwrap();
 
     let epochs = node.data().join("orders-0/leader-epoch-checkpoint");

@@ -1,5 +1,6 @@
 use raftsman_client::{ClusterDescription, Metadata};
 use raftsman_tools::kafka::describe_unserved;
+use raftsman_types::listed;
 
 use super::directories::Directories;
 use super::leaders::Leaders;
@@ -81,9 +82,7 @@ impl Report {
             ("Without leader", &self.leaderless),
         ] {
             if !named.is_empty() {
-                let more = if named.len() > 10 { ", …" } else { "" };
-                let first: Vec<&str> = named.iter().take(10).map(String::as_str).collect();
-                lines.push(format!("{what}: {}{more}", first.join(", ")));
+                lines.push(format!("{what}: {}", listed(named, 10)));
             }
         }
         lines.extend(describe_unserved(&self.leaders.unserved).map(|named| format!("Not served: {named}")));

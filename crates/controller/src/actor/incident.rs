@@ -6,7 +6,7 @@ use std::fmt;
 use std::time::Duration;
 
 use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange};
-use raftsman_types::{BrokerId, MonotonicTime};
+use raftsman_types::{BrokerId, MonotonicTime, listed_of};
 
 use super::pipeline::{Internal, Origin};
 use crate::decide::{Forwarded, KafkaRequest, Outcome, RegisterBroker, Request};
@@ -222,11 +222,11 @@ impl fmt::Display for Changes {
             ("Smaller ISR", &self.shrunk),
         ];
         for (kind, Partitions { count, names }) in kinds {
-            let names = names.join(", ");
+            let names = listed_of(names, *count);
             match *count {
                 0 => {}
                 1..=NAMED => write!(f, ". {kind}: {names}")?,
-                _ => write!(f, ". {kind}: {count} partitions ({names}, ...)")?,
+                _ => write!(f, ". {kind}: {count} partitions ({names})")?,
             }
         }
         Ok(())

@@ -107,7 +107,7 @@ messages![
     raft::InstallSnapshotRequest,
     raft::InstallSnapshotReply,
     raft::StandRequest,
-    raft::BrokerStatus,
+    raft::Standing,
     raft::LogPositionRequest,
     raft::LogPositionReply,
     raft::DescribeMemberRequest,

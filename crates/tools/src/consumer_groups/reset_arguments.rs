@@ -1,9 +1,10 @@
 use std::path::PathBuf;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
 use clap::Args;
 use raftsman_client::OffsetAt;
 use raftsman_settings::syntax::parse_duration;
+use raftsman_types::WallTime;
 
 use crate::failure::Failure;
 use crate::kafka::parse_datetime;
@@ -14,35 +15,35 @@ pub struct ResetArguments {
     /// Only show what --reset-offsets would do.
     #[arg(long)]
     pub dry_run: bool,
-    /// Do it.
+    /// Apply the offset reset.
     #[arg(long)]
     pub execute: bool,
     /// Print the offsets as CSV, for --from-file.
     #[arg(long)]
     pub export: bool,
-    /// To this offset.
+    /// Reset to this offset.
     #[arg(long, value_name = "OFFSET", allow_negative_numbers = true)]
     pub to_offset: Option<i64>,
-    /// To the offsets in a CSV file: [group,]topic,partition,offset.
+    /// Reset to the offsets in a CSV file: [group,]topic,partition,offset.
     #[arg(long, value_name = "FILE")]
     pub from_file: Option<PathBuf>,
-    /// To the first record from a time on, like 2024-05-17T08:30:00.000 (UTC, unless a zone stands
-    /// behind).
+    /// Reset to the first record at or after a time, such as 2024-05-17T08:30:00.000 (UTC unless a
+    /// zone is given).
     #[arg(long, value_name = "TIME")]
     pub to_datetime: Option<String>,
-    /// To the first record of the last while, like PT1H30M or P7D.
+    /// Reset to this duration before now, such as PT1H30M or P7D.
     #[arg(long, value_name = "DURATION", allow_hyphen_values = true)]
     pub by_duration: Option<String>,
-    /// To the first record.
+    /// Reset to the earliest offset.
     #[arg(long)]
     pub to_earliest: bool,
-    /// Behind the last record.
+    /// Reset to the latest offset.
     #[arg(long)]
     pub to_latest: bool,
-    /// Where the offsets stand, for --export; behind the last record where there are none.
+    /// Keep the committed offsets, for --export. Partitions without one use the latest offset.
     #[arg(long)]
     pub to_current: bool,
-    /// So many records forward, or back if negative.
+    /// Shift offsets forward by this number, or back if it is negative.
     #[arg(long, value_name = "RECORDS", allow_negative_numbers = true)]
     pub shift_by: Option<i64>,
 }
@@ -108,7 +109,6 @@ pub fn time(text: &str) -> Result<Target, Failure> {
 /// It is no duration.
 pub fn duration(text: &str) -> Result<Target, Failure> {
     let wrong = || Failure::Usage(format!("--by-duration {text:?}: expected a duration like PT1H30M or P7D"));
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let now = i64::try_from(now.as_millis()).unwrap_or(i64::MAX);
+    let now = WallTime::from(SystemTime::now()).0;
     Ok(Target::Log(OffsetAt::Time(now.saturating_sub(parse_duration(text).ok_or_else(wrong)?).max(0))))
 }

@@ -1,10 +1,10 @@
-//! Tells the user why a tool gets no answers or records.
+//! Tells the user why a tool gets no responses or records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftsman_client::{Client, ClientError};
-use raftsman_types::TopicPartition;
+use raftsman_types::{TopicPartition, listed};
 
 use crate::failure::Failure;
 use crate::output::complain;
@@ -78,7 +78,5 @@ pub async fn check_served(client: &Client, partitions: Vec<TopicPartition>) -> R
 /// The first ten partitions, and the error of the first. `None` if there are none.
 pub fn describe_unserved(unserved: &BTreeMap<TopicPartition, ClientError>) -> Option<String> {
     let error = unserved.values().next()?;
-    let first: Vec<String> = unserved.keys().take(10).map(ToString::to_string).collect();
-    let more = if unserved.len() > 10 { format!(" and {} more", unserved.len() - 10) } else { String::new() };
-    Some(format!("{}{more} ({error})", first.join(", ")))
+    Some(format!("{} ({error})", listed(unserved.keys(), 10)))
 }

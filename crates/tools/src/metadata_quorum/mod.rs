@@ -3,10 +3,11 @@
 mod voters;
 
 use std::process::ExitCode;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
 use clap::{Args, Subcommand};
 use raftsman_client::{QuorumDescription, QuorumReplica};
+use raftsman_types::WallTime;
 
 use crate::failure::Failure;
 use crate::kafka::{ConnectionArguments, Table, TableStyle};
@@ -28,31 +29,32 @@ pub struct MetadataQuorumArguments {
 pub enum QuorumCommand {
     /// Show the quorum.
     Describe {
-        /// A summary.
+        /// Show a summary of the quorum.
         #[arg(long)]
         status: bool,
-        /// How far each node's copy of the metadata is.
+        /// Show each node's metadata replication progress.
         #[arg(long)]
         replication: bool,
         /// With --replication, times as "3 ms ago".
         #[arg(long)]
         human_readable: bool,
     },
-    /// Let a controller vote that has joined the cluster. --command-config is its server.properties.
+    /// Add a running controller as a voter. Pass its server.properties as --command-config.
     AddController {
-        /// Only say what would be done.
+        /// Only show what would be done.
         #[arg(long)]
         dry_run: bool,
     },
-    /// Take a controller's vote.
+    /// Remove a controller from the voters.
     RemoveController {
         /// The controller.
         #[arg(long, short = 'i', value_name = "ID")]
         controller_id: i32,
-        /// The id of its directory; not needed if only one voter has the controller's id.
+        /// The controller's directory ID; required only if several voters have the same controller
+        /// ID.
         #[arg(long, short = 'd', value_name = "UUID", allow_hyphen_values = true)]
         controller_directory_id: Option<String>,
-        /// Only say what would be done.
+        /// Only show what would be done.
         #[arg(long)]
         dry_run: bool,
     },
@@ -133,8 +135,7 @@ fn node(replica: &QuorumReplica, quorum: &QuorumDescription) -> String {
 }
 
 fn replicas(quorum: &QuorumDescription, human_readable: bool) -> Table {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-    let now = i64::try_from(now).unwrap_or(i64::MAX);
+    let now = WallTime::from(SystemTime::now()).0;
     let time = |ms: Option<i64>| match ms {
         None => "-1".to_owned(),
         Some(ms) if human_readable => format!("{} ms ago", (now - ms).max(0)),

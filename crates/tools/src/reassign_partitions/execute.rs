@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use raftsman_client::{Client, Metadata, Reassignment};
-use raftsman_types::TopicPartition;
+use raftsman_types::{TopicPartition, plural};
 
 use super::arguments::ReassignPartitionsArguments;
 use super::plan::{Directories, Plan, current, to_json};
@@ -173,8 +173,4 @@ fn ids(ids: &[i32]) -> String {
 
 fn names<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> String {
     partitions.map(ToString::to_string).collect::<Vec<_>>().join(",")
-}
-
-fn plural(count: usize) -> &'static str {
-    if count == 1 { "" } else { "s" }
 }

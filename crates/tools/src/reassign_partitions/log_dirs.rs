@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use raftsman_client::Client;
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition, plural};
 
 use super::plan::Directories;
 use crate::failure::Failure;
@@ -35,7 +35,7 @@ pub async fn start(client: &Client, directories: &Directories, timeout: Duration
         }
         if Instant::now() >= until {
             let names: Vec<String> = pending.keys().map(name).collect();
-            let plural = if names.len() == 1 { "" } else { "s" };
+            let plural = plural(names.len());
             return Err(Failure::Said(format!(
                 "Timed out before log directory move{plural} could be started for: {}",
                 names.join(",")

@@ -1,9 +1,10 @@
-//! Limits for what moving replicas may cost, in settings of brokers and topics (KIP-73).
+//! Replication throttles, set through topic and broker settings (KIP-73).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_client::{Client, ConfigChange, ConfigResource, ResourceKind};
 use raftsman_settings::{node, topic};
+use raftsman_types::plural;
 
 use super::plan::{Directories, Plan};
 use crate::failure::Failure;
@@ -69,7 +70,6 @@ pub async fn clear(client: &Client, plan: &Plan) -> Result<(), Failure> {
     let live = brokers.clone();
     brokers.extend(plan.values().flatten());
     let topics: BTreeSet<&str> = plan.keys().map(|at| &*at.topic).collect();
-    let plural = |count: usize| if count == 1 { "" } else { "s" };
     let ids: Vec<String> = brokers.iter().map(ToString::to_string).collect();
     let deleted = |name: &str| ConfigChange::Delete(name.to_owned());
     say!("Clearing broker-level throttles on broker{} {}", plural(brokers.len()), ids.join(","));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use raftsman_schemas::registry::wire::SchemaId;
 use raftsman_schemas::registry::{Reference, Subject};
 use raftsman_schemas::{Format, Import, MAX_SCHEMA_BYTES, Schema};
@@ -216,7 +217,7 @@ impl RegistryClient {
 }
 
 fn lacks(what: &str) -> RegistryError {
-    RegistryError::NoAnswer(format!("the registry's answer lacks {what}; is the URL that of a schema registry?"))
+    RegistryError::NoAnswer(format!("the registry's response lacks {what}; is the URL that of a schema registry?"))
 }
 
 fn whole(answer: &Value, field: &str) -> Result<i32, RegistryError> {
@@ -225,7 +226,6 @@ fn whole(answer: &Value, field: &str) -> Result<i32, RegistryError> {
 
 /// A subject as a part of a URL.
 fn encoded(subject: &Subject) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-    let one = |byte: u8| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
-    subject.as_str().bytes().map(one).collect()
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(subject.as_str(), RESERVED).to_string()
 }

@@ -7,9 +7,11 @@ use std::time::Duration;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
+use percent_encoding::percent_decode_str;
 use raftsman_net::{HttpClient, HttpLimits, TlsSettings};
 use raftsman_schemas::registry::CONTENT_TYPE;
 use raftsman_settings::syntax::jaas;
+use raftsman_types::Backoff;
 use serde_json::Value;
 
 use crate::failure::Failure;
@@ -87,7 +89,7 @@ impl Servers {
         let server = |url: &str| -> Result<Server, String> {
             let (url, own_login) = split_login(url)?;
             if own_login.is_some() && login.is_some() {
-                return Err("there is a login in the URL and another in the properties; remove one".to_owned());
+                return Err("credentials are set both in the URL and in the properties; remove one".to_owned());
             }
             let login = own_login.or_else(|| login.clone().map(String::into_bytes));
             Ok(Server {
@@ -109,6 +111,7 @@ impl Servers {
     /// request must be one that can be repeated.
     pub async fn ask(&self, path: &str, body: Option<&Value>) -> Result<Value, RegistryError> {
         let body = body.map(|body| Bytes::from(body.to_string()));
+        let backoff = Backoff { initial: self.first_pause, max: MAX_PAUSE };
         let (mut retries, mut pause) = (self.retries, self.first_pause);
         loop {
             let (mut reasons, mut may_pass) = (Vec::new(), false);
@@ -133,7 +136,7 @@ impl Servers {
                     }
                     Err(error) => {
                         may_pass |= !error.is_final;
-                        reasons.push(format!("no answer from the registry at {http}: {error}"));
+                        reasons.push(format!("no response from the registry at {http}: {error}"));
                     }
                 }
             }
@@ -141,7 +144,7 @@ impl Servers {
                 return Err(RegistryError::NoAnswer(reasons.join("; ")));
             }
             tokio::time::sleep(pause).await;
-            (retries, pause) = (retries - 1, pause.saturating_mul(2).min(MAX_PAUSE));
+            (retries, pause) = (retries - 1, backoff.after(pause));
         }
     }
 }
@@ -149,17 +152,17 @@ impl Servers {
 fn read_answer(status: u16, body: &[u8], server: &str) -> Result<Value, RegistryError> {
     let json = serde_json::from_slice::<Value>(body);
     if matches!(status, 200..300) {
-        return json.map_err(|error| RegistryError::NoAnswer(format!("{server} does not answer with JSON: {error}")));
+        return json.map_err(|error| RegistryError::NoAnswer(format!("{server} does not respond with JSON: {error}")));
     }
     let json = json.unwrap_or_default();
     let code = json["error_code"].as_u64().unwrap_or(status.into());
     let message = json["message"].as_str().map(|message| format!(": {}", message.trim_end_matches('.')));
     let remedy = match status {
         300..=399 => "; redirects are not followed, so give the URL that it points to",
-        401 => "; it needs a valid login, such as basic.auth.user.info=USER:PASSWORD",
+        401 => "; it needs valid credentials, such as basic.auth.user.info=USER:PASSWORD",
         _ => "",
     };
-    let text = format!("{server} answers {code}{}{remedy}", message.unwrap_or_default());
+    let text = format!("{server} returned {code}{}{remedy}", message.unwrap_or_default());
     Err(RegistryError::Refused { code, text })
 }
 
@@ -207,18 +210,17 @@ fn login(properties: &Properties) -> Result<Option<String>, Failure> {
 
 /// Takes `USER:PASSWORD@` out of a URL, and decodes it.
 fn split_login(url: &str) -> Result<(String, Option<Vec<u8>>), &'static str> {
-    const AMBIGUOUS: &str = "in a login, write / ? # and % as %2F %3F %23 and %25; the rest of the URL has no @ ? or #";
+    const AMBIGUOUS: &str =
+        "in credentials, write / ? # and % as %2F %3F %23 and %25; the rest of the URL has no @ ? or #";
     let parts = url.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?)));
     if url.contains(['?', '#']) || parts.is_some_and(|(_, (login, _))| login.contains('/')) {
         return Err(AMBIGUOUS);
     }
     let Some((scheme, (login, rest))) = parts else { return Ok((url.to_owned(), None)) };
-    let mut pieces = login.split('%');
-    let mut decoded = pieces.next().unwrap_or_default().as_bytes().to_vec();
-    for piece in pieces {
-        let (digits, text) = piece.split_at_checked(2).ok_or(AMBIGUOUS)?;
-        decoded.push(u8::from_str_radix(digits, 16).map_err(|_| AMBIGUOUS)?);
-        decoded.extend(text.bytes());
+    let decoded: Vec<u8> = percent_decode_str(login).collect();
+    // The decoder passes a malformed escape through. Each valid one shortens the text by two bytes.
+    if decoded.len() + 2 * login.matches('%').count() != login.len() {
+        return Err(AMBIGUOUS);
     }
     Ok((format!("{scheme}://{rest}"), Some(decoded)))
 }

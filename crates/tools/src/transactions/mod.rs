@@ -5,9 +5,9 @@ mod execute;
 mod hanging;
 
 use std::process::ExitCode;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
-use raftsman_types::TopicPartition;
+use raftsman_types::{TopicPartition, WallTime};
 
 pub use arguments::TransactionsArguments;
 
@@ -28,8 +28,7 @@ fn tabs<const N: usize>(titles: [&'static str; N]) -> Table {
 
 /// Milliseconds since 1970.
 fn now_ms() -> i64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
+    WallTime::from(SystemTime::now()).0
 }
 
 fn at(topic: &str, partition: i32) -> TopicPartition {

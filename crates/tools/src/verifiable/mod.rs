@@ -1,11 +1,12 @@
-//! Kafka's tools for tests of whole systems: a producer and a consumer that print what happens to each record as JSON, one
-//! object a line.
+//! Kafka's system test tools: a producer and a consumer that print what happens to each record as
+//! JSON, one object a line.
 
 mod consumer;
 mod producer;
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
+use raftsman_types::WallTime;
 use serde_json::Value;
 
 use crate::output::say;
@@ -15,7 +16,7 @@ pub use producer::{VerifiableProducerArguments, run as run_producer};
 
 /// Prints an event with its time and name, in the order that Kafka's tools have.
 fn print_event(name: &str, details: &[(&str, Value)]) {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis());
+    let now = WallTime::from(SystemTime::now()).0;
     let details: String = details.iter().map(|(key, value)| format!(",\"{key}\":{value}")).collect();
     say!("{{\"timestamp\":{now},\"name\":\"{name}\"{details}}}");
 }

@@ -1,7 +1,7 @@
 //! The runtime with a machine that asks other brokers, which groups do not.
 
 use futures::FutureExt;
-use raftsman_coordinator::runtime::{Deadlines, Input, Machine, RequestId, Turn};
+use raftsman_coordinator::runtime::{Deadlines, EventContext, Input, Machine, RequestId};
 use raftsman_net::panics::containing;
 use raftsman_protocol::Str;
 use raftsman_replica::SystemClock;
@@ -110,14 +110,14 @@ impl Machine for Probe {
 
     fn replay(_state: &mut (), _record: &errands::Errand) {}
 
-    fn load(_turn: &mut Turn<'_, Probe>) -> Probe {
+    fn load(_turn: &mut EventContext<'_, Probe>) -> Probe {
         Probe
     }
 
-    fn step(&mut self, turn: &mut Turn<'_, Probe>, input: Input<'_, Probe>, _rng: &mut dyn rand::Rng) {
+    fn step(&mut self, ctx: &mut EventContext<'_, Probe>, input: Input<'_, Probe>, _rng: &mut dyn rand::Rng) {
         match input {
             Input::Request(_, Probing::PanicWhileReading) => std::panic::resume_unwind(Box::new(())),
-            Input::Request(caller, _) => turn.reply(caller.request, containing().is_some()),
+            Input::Request(caller, _) => ctx.reply(caller.request, containing().is_some()),
             _ => {}
         }
     }
