@@ -53,7 +53,7 @@ is_from_earlier_image() {
     any has_joined "$directories" && ! any is_marked "$directories" && ! comes_from_kafka
 }
 
-# A directory that cannot be written does not end the start, because the node can do without one.
+# A directory that cannot be written does not prevent startup, because the node can do without one.
 mark_directories() {
     local IFS=, directory
     for directory in $directories; do

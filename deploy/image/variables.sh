@@ -178,7 +178,7 @@ bitnami_stores() {
     if [ "${KAFKA_TLS_TYPE-}" = PEM ]; then ending=pem; fi
     store=$(bitnami_file certs/kafka.keystore.$ending) || [ -n "${KAFKA_TLS_TYPE-}${KAFKA_TLS_TRUSTSTORE_FILE-}" ] || return 0
     store=${store:-$BITNAMI_CONFIG/certs/kafka.keystore.$ending}
-    # A missing truststore has to end the start. Without one, the system's CAs would be trusted.
+    # A missing truststore has to prevent startup. Without one, the system's CAs would be trusted.
     trusted=${KAFKA_TLS_TRUSTSTORE_FILE:-$(bitnami_file certs/kafka.truststore.$ending || echo "${store%/*}/kafka.truststore.$ending")}
     default SSL_CLIENT_AUTH required
     default SSL_KEY_PASSWORD "${KAFKA_CERTIFICATE_PASSWORD-}"

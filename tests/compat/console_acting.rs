@@ -171,12 +171,12 @@ fn creates_a_user_with_acls(browser: &mut Browser, tools: &Tools) {
 fn a_consumer_cannot_delete_the_topic(browser: &mut Browser) {
     browser.click_and_load("Log out");
     log_in(browser, &hostile_name(), HOSTILE);
-    browser.wait_for("needs the right Describe on the cluster");
+    browser.wait_for("needs the permission Describe on the cluster");
     for text in ["Topics", "orders", "Delete the topic"] {
         browser.click(text);
     }
     submit(browser, &[(CONFIRMATION, "orders")], DELETE);
-    browser.wait_for("needs the right Delete on topic");
+    browser.wait_for("needs the permission Delete on topic");
     submit(browser, &[], "Cancel");
     browser.click_and_load("Log out");
 }

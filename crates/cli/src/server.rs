@@ -15,12 +15,13 @@ use tokio::signal::unix::{SignalKind, signal};
 /// `raftsman server`.
 #[derive(Debug, Args)]
 pub struct ServerArguments {
-    /// A server.properties as Kafka's; without one, a node of its own on ports 9092 and 9093.
+    /// A server.properties file in Kafka's format. Without one, starts a single-node cluster on
+    /// ports 9092 and 9093.
     pub properties: Option<PathBuf>,
-    /// A setting over the file and the environment; may be repeated.
+    /// Override a setting from the file or the environment; may be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
     pub overrides: Vec<(String, String)>,
-    /// How the log is written: text or json. Overrides RAFTSMAN_LOG_FORMAT.
+    /// Log format: text or json. Overrides RAFTSMAN_LOG_FORMAT.
     #[arg(long, value_name = "FORMAT")]
     pub log_format: Option<raftsman_server::logging::LogFormat>,
 }
@@ -52,7 +53,7 @@ fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
     let end = runtime.block_on(wait_for_end(&node, starting))?;
     match end {
         End::Signal(name) => {
-            tracing::info!("{name}: stopping; a second signal stops at once");
+            tracing::info!("{name}: stopping; a second signal stops immediately");
             stop(node, &runtime);
             Ok(ExitCode::SUCCESS)
         }
@@ -126,7 +127,7 @@ fn stop(node: ServerHandle, runtime: &tokio::runtime::Runtime) {
             return;
         };
         tokio::select! {
-            stopped = stopping => if stopped.is_err() { tracing::error!("the node did not stop in order") },
+            stopped = stopping => if stopped.is_err() { tracing::error!("the node did not shut down cleanly") },
             _ = terminated.recv() => std::process::exit(1),
             _ = interrupted.recv() => std::process::exit(1),
         }

@@ -1,5 +1,5 @@
-//! `raftsman kafka-server-start` and `kafka-server-stop`: a node in the background, and the end of
-//! it.
+//! `raftsman kafka-server-start` and `kafka-server-stop`: start and stop a node, optionally as a
+//! daemon.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::process::CommandExt;
@@ -19,12 +19,12 @@ use crate::server::ServerArguments;
 /// `raftsman kafka-server-start`.
 #[derive(Debug, Clone, Args)]
 pub struct ServerStartArguments {
-    /// Go on in the background, with the log in server.log of $LOG_DIR or ./logs.
+    /// Run in the background, logging to server.log in $LOG_DIR or ./logs.
     #[arg(long)]
     pub daemon: bool,
-    /// A server.properties as Kafka's.
+    /// A server.properties file in Kafka's format.
     pub properties: PathBuf,
-    /// A setting over the file and the environment; may be repeated.
+    /// Override a setting from the file or the environment; may be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
     pub overrides: Vec<(String, String)>,
 }

@@ -7,8 +7,8 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use raftsman_config::{process_environment, read_text};
-use raftsman_sasl::FirstUser;
-use raftsman_server::{ServerConfig, store_first_users};
+use raftsman_sasl::InitialUser;
+use raftsman_server::{ServerConfig, store_initial_users};
 use raftsman_settings::syntax::properties;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::features::{print_dependencies, print_mapping};
@@ -18,24 +18,24 @@ use raftsman_types::Uuid;
 /// The commands of kafka-storage.sh.
 #[derive(Debug, Clone, Subcommand)]
 pub enum StorageCommand {
-    /// Give a new cluster its first users, with --config FILE --add-scram USER. A node formats
-    /// empty directories when it starts.
+    /// Set a new cluster's initial SCRAM users, with --config FILE --add-scram USER. Nodes format
+    /// empty directories automatically at startup.
     Format(FormatArguments),
-    /// Show the directories of a node and what is known of them.
+    /// Show a node's log directories and their metadata.
     Info {
         /// The node's server.properties.
         #[arg(long, short, value_name = "FILE")]
         config: PathBuf,
     },
-    /// Print a new id, as a cluster has one.
+    /// Print a random UUID, suitable as a cluster ID.
     RandomUuid,
-    /// Show the levels of features that belong to a release of Kafka.
+    /// Show the feature levels that belong to a release of Kafka.
     VersionMapping {
         /// The release, like 4.0 or 4.0-IV1.
         #[arg(long, short, value_name = "RELEASE")]
         release_version: Option<String>,
     },
-    /// Show what a level of a feature needs.
+    /// Show the dependencies of a feature level.
     FeatureDependencies {
         /// The feature and its level: group.version=1; may be repeated.
         #[arg(long, short, required = true, value_name = "FEATURE=LEVEL")]
@@ -63,13 +63,13 @@ pub fn run(arguments: &StorageArguments) -> Result<ExitCode, Failure> {
     match &arguments.command {
         StorageCommand::Format(FormatArguments { rest }) => {
             match values_of(rest, "--add-scram", "-S")?.as_slice() {
-                [] => complain!("Nothing to format: the node does it by itself when it starts."),
-                users => add_first_users(values_of(rest, "--config", "-c")?.last().map(Path::new), users)?,
+                [] => complain!("Nothing to format: the node formats its directories automatically at startup."),
+                users => add_initial_users(values_of(rest, "--config", "-c")?.last().map(Path::new), users)?,
             }
             if rest.iter().any(|word| word.starts_with("-t") || word.starts_with("--cluster-id")) {
                 complain!(
-                    "The cluster id given here is not used: the cluster draws its own when it forms, see meta.properties \
-                     afterwards."
+                    "The cluster id given here is not used: the cluster generates its own when it forms, see \
+                     meta.properties afterwards."
                 );
             }
             let unused = flags_without_effect(rest);
@@ -100,8 +100,8 @@ fn values_of<'a>(words: &'a [String], long: &str, short: &str) -> Result<Vec<&'a
     Ok(values)
 }
 
-fn add_first_users(config: Option<&Path>, texts: &[&str]) -> Result<(), Failure> {
-    let users = FirstUser::parse_all(&texts.join(" "), &mut rand::rng());
+fn add_initial_users(config: Option<&Path>, texts: &[&str]) -> Result<(), Failure> {
+    let users = InitialUser::parse_all(&texts.join(" "), &mut rand::rng());
     let users = users.map_err(|why| Failure::Usage(format!("--add-scram: {why}")))?;
     let path = config.ok_or_else(|| Failure::Usage("--add-scram needs the node's file: --config FILE".to_owned()))?;
     let (config, _) = ServerConfig::load(Some(path), &[], process_environment())?;
@@ -110,9 +110,9 @@ fn add_first_users(config: Option<&Path>, texts: &[&str]) -> Result<(), Failure>
         return Ok(());
     }
     let directory = &config.metadata_log_dir;
-    let stored = store_first_users(directory, &users);
+    let stored = store_initial_users(directory, &users);
     let stored = stored.map_err(Failure::system(format!("cannot write to {}", directory.display())))?;
-    say!("Stored the first users in {}. The cluster gets them when it forms.", stored.display());
+    say!("Stored the initial users in {}. The cluster gets them when it forms.", stored.display());
     if directory.join("meta.properties").exists() {
         complain!("WARN this node has been started before. If its cluster has formed, add users with kafka-configs.");
     }

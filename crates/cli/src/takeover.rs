@@ -1,5 +1,5 @@
-//! `raftsman takeover`: checks a node of Kafka, or gives a node back to Kafka. The takeover itself is
-//! part of `raftsman server`.
+//! `raftsman takeover`: checks a Kafka node before migration, or rolls a node back to Kafka. The
+//! takeover itself is part of `raftsman server`.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -18,18 +18,19 @@ use raftsman_tools::output::say;
     after_help = "To take a cluster over, stop Kafka and run `raftsman server server.properties` on all its nodes."
 )]
 pub struct TakeoverArguments {
-    /// Say what comes along from Kafka and what stands in the way. Only reads; Kafka may be running.
+    /// Report what would be migrated from Kafka and what blocks the migration. Read-only; Kafka may
+    /// be running.
     #[arg(long, group = "action")]
     pub check: bool,
-    /// Give the stopped cluster back to Kafka. Run it on all nodes; they wait for each other.
+    /// Roll the stopped cluster back to Kafka. Run it on all nodes; they wait for each other.
     #[arg(long, group = "action")]
     pub back: bool,
-    /// With --back: the cluster may need a newer Kafka than it came from.
+    /// With --back: allow a rollback that requires a newer Kafka version than the original.
     #[arg(long, conflicts_with = "check")]
     pub newer_kafka: bool,
-    /// The node's server.properties; without one, only the environment counts.
+    /// The node's server.properties; without one, only the environment is used.
     pub properties: Option<PathBuf>,
-    /// A setting over the file and the environment; may be repeated.
+    /// Override a setting from the file or the environment; may be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
     pub overrides: Vec<(String, String)>,
 }

@@ -6,7 +6,7 @@ use raftsman_types::ErrorCode;
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ClientError {
     /// A bootstrap address that is not `host:port`.
-    #[error("bad server address {0:?}: expected host:port, with commas between several")]
+    #[error("bad server address {0:?}: expected a comma-separated list of host:port")]
     BadAddress(String),
     /// No server answered.
     #[error("cannot connect to {servers}: {cause}")]
@@ -49,10 +49,10 @@ pub enum ClientError {
         message: String,
     },
     /// An answer that does not follow the protocol.
-    #[error("unreadable answer: {0}")]
+    #[error("unreadable response: {0}")]
     Decode(#[from] DecodeError),
     /// A request that the protocol cannot express.
-    #[error("request cannot be written: {0}")]
+    #[error("cannot encode the request: {0}")]
     Encode(#[from] EncodeError),
     /// A record batch that cannot be read.
     #[error("unreadable record batch in {partition} at offset {offset}: {error}")]

@@ -1,4 +1,4 @@
-//! Recognizes a listener that has closed a connection because it needs a login.
+//! Recognizes a listener that has closed a connection because it requires authentication.
 
 use raftsman_net::join_host_port;
 use raftsman_protocol::Str;
@@ -16,8 +16,8 @@ pub(crate) async fn explain(error: ClientError, servers: &[(String, u16)], optio
     let Some(mechanisms) = mechanisms(host, *port, options).await else { return error };
     let protocol = if options.security.tls().is_some() { "SASL_SSL" } else { "SASL_PLAINTEXT" };
     let message = format!(
-        "{address} needs a login: set security.protocol={protocol}, sasl.mechanism (it takes {mechanisms}) and \
-         sasl.jaas.config"
+        "{address} requires authentication: set security.protocol={protocol}, sasl.mechanism (one of {mechanisms}) \
+         and sasl.jaas.config"
     );
     ClientError::Server { code: ErrorCode::IllegalSaslState, message }
 }

@@ -10,8 +10,8 @@ pub trait Credentials: Send + Sync {
     fn token(&self, token_id: &str) -> Option<TokenCredential>;
 
     /// Seeds the salts that are made up for unknown users. It has to be the same on all nodes,
-    /// change rarely, and be unknown to strangers. It must not follow from a password, because
-    /// each made-up salt would let a stranger test guesses offline.
+    /// change rarely, and be unknown to clients. It must not follow from a password, because
+    /// each made-up salt would let an unauthenticated client test guesses offline.
     fn shared_secret(&self) -> Option<[u8; 16]>;
 }
 

@@ -6,7 +6,7 @@
 
 mod client;
 mod credentials;
-mod first_users;
+mod initial_users;
 mod mechanism;
 mod oauth;
 mod outcome;
@@ -19,12 +19,12 @@ mod token_key;
 
 pub use client::{ClientLogin, LoginError};
 pub use credentials::{Credentials, TokenCredential};
-pub use first_users::FirstUser;
+pub use initial_users::InitialUser;
 pub use mechanism::Mechanism;
 pub use oauth::{AccessToken, Extensions, KeySet, TokenRequest, TokenRules, Trust, UnsecuredClaims};
 pub use outcome::{Identity, Refusal};
 pub use scram::{
     SCRAM_ITERATIONS, ScramAccount, ScramUsers, new_salt, salt_password, scram_credential, token_hmac, token_password,
 };
-pub use server::{ServerLogin, ServerStep, Surroundings, Verifier};
+pub use server::{AuthContext, ServerLogin, ServerStep, Verifier};
 pub use token_key::{TokenKey, token_digest};

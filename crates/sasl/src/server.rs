@@ -18,9 +18,9 @@ pub struct Verifier {
     pub tokens: Option<TokenRules>,
 }
 
-/// What a step depends on that changes while the node runs.
+/// The inputs of an authentication step that change at runtime.
 #[derive(Clone, Copy)]
-pub struct Surroundings<'a> {
+pub struct AuthContext<'a> {
     /// `None` until the node has metadata.
     pub credentials: Option<&'a dyn Credentials>,
     pub keys: &'a KeySet,
@@ -83,7 +83,7 @@ impl ServerLogin {
         self,
         message: &[u8],
         verifier: &Verifier,
-        around: Surroundings<'_>,
+        context: AuthContext<'_>,
         random: &mut impl rand::Rng,
     ) -> ServerStep {
         let step = match self.0 {
@@ -91,27 +91,27 @@ impl ServerLogin {
                 plain::check(&verifier.plain, message).map(|identity| ServerStep::Accepted(Vec::new(), identity))
             }
             Awaited::ScramName(variant) => {
-                let challenged = verifier.scram.challenge(variant, message, around.credentials, &new_nonce(random));
+                let challenged = verifier.scram.challenge(variant, message, context.credentials, &new_nonce(random));
                 challenged.map(|(challenge, answer)| {
                     ServerStep::Challenge(answer, ServerLogin(Awaited::ScramProof(Box::new(challenge))))
                 })
             }
             Awaited::ScramProof(challenge) => {
-                let verified = verifier.scram.verify(&challenge, message, around.credentials, around.now);
+                let verified = verifier.scram.verify(&challenge, message, context.credentials, context.now);
                 verified.map(|(identity, answer)| ServerStep::Accepted(answer, identity))
             }
-            Awaited::Token => check_token(message, verifier, around),
+            Awaited::Token => check_token(message, verifier, context),
         };
         step.unwrap_or_else(ServerStep::Refused)
     }
 }
 
-fn check_token(message: &[u8], verifier: &Verifier, around: Surroundings<'_>) -> Result<ServerStep, Refusal> {
+fn check_token(message: &[u8], verifier: &Verifier, context: AuthContext<'_>) -> Result<ServerStep, Refusal> {
     let rules =
         verifier.tokens.as_ref().ok_or_else(|| Refusal::because("the listener does not accept OAuth tokens"))?;
     let (authorization_id, token) =
         oauth::read_message(message).ok_or_else(|| Refusal::because("the OAUTHBEARER message is malformed"))?;
-    match rules.check(token, around.keys, around.now) {
+    match rules.check(token, context.keys, context.now) {
         Ok(identity) if authorization_id.is_empty() || authorization_id == *identity.name => {
             Ok(ServerStep::Accepted(Vec::new(), identity))
         }

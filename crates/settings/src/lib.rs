@@ -36,6 +36,5 @@ pub use schema_validation::SchemaValidation;
 pub use table::{ConfigGroup, client_metrics, group, node, topic};
 pub use topic_config::TopicConfig;
 pub use value::{
-    CleanupPolicy, CordonedLogDirs, Durability, Holds, List, ShareBegin, SubjectNameStrategy, ThrottledReplicas,
-    TimestampType, Value,
+    CleanupPolicy, CordonedLogDirs, Durability, Holds, List, ShareBegin, ThrottledReplicas, TimestampType, Value,
 };

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use raftsman_types::SubjectNameStrategy;
+
 use crate::row::{InvalidConfig, OfTopic, Setting};
 use crate::table::topic;
-use crate::value::{SubjectNameStrategy, Value};
+use crate::value::Value;
 
 type Settings = BTreeMap<Arc<str>, Arc<str>>;
 
@@ -79,9 +81,10 @@ fn check_agreement<T: Value + PartialEq>([one, other]: Spellings<T>, settings: &
 
 #[cfg(test)]
 mod tests {
+    use raftsman_types::SubjectNameStrategy::*;
+
     use super::*;
     use crate::TopicConfig;
-    use crate::value::SubjectNameStrategy::*;
 
     fn settings(text: &str) -> Settings {
         let pairs = text.split_whitespace().map(|pair| pair.split_once('=').unwrap());

@@ -1,4 +1,4 @@
-//! `raftsman kafka-broker-api-versions`: which requests each broker serves, in which versions.
+//! `raftsman kafka-broker-api-versions`: the API versions that each broker supports.
 
 use std::process::ExitCode;
 

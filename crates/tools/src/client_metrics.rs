@@ -1,4 +1,4 @@
-//! `raftsman kafka-client-metrics`: which of their own metrics clients send to the brokers (KIP-714).
+//! `raftsman kafka-client-metrics`: manages client metrics subscriptions (KIP-714).
 
 use std::process::ExitCode;
 
@@ -17,7 +17,7 @@ pub struct ClientMetricsArguments {
     /// Where the cluster is.
     #[command(flatten)]
     pub connection: ConnectionArguments,
-    /// Make a subscription, or change one.
+    /// Create or alter a subscription.
     #[arg(long, group = "action")]
     pub alter: bool,
     /// Delete a subscription.
@@ -32,13 +32,13 @@ pub struct ClientMetricsArguments {
     /// The name of the subscription.
     #[arg(long)]
     pub name: Option<String>,
-    /// Make up a name for a new subscription.
+    /// Generate a name for a new subscription.
     #[arg(long, conflicts_with = "name")]
     pub generate_name: bool,
-    /// Milliseconds between two reports of a client; empty for the default.
+    /// Push interval in milliseconds; empty for the default.
     #[arg(long, value_name = "MS")]
     pub interval: Option<String>,
-    /// How the names of the wanted metrics begin, with commas between; * for all.
+    /// Comma-separated metric name prefixes, or * for all.
     #[arg(long, value_name = "PREFIXES")]
     pub metrics: Option<String>,
     /// Which clients report: regular expressions for `client_id`, `client_instance_id`, `client_software_name`,

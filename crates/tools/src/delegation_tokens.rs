@@ -1,4 +1,4 @@
-//! `raftsman kafka-delegation-tokens`: passwords that stand for a user for a limited time (KIP-48).
+//! `raftsman kafka-delegation-tokens`: manages delegation tokens (KIP-48).
 
 use std::process::ExitCode;
 
@@ -20,32 +20,32 @@ pub struct DelegationTokensArguments {
     /// Where the cluster is.
     #[command(flatten)]
     pub connection: ConnectionArguments,
-    /// Get a new token.
+    /// Create a token.
     #[arg(long, group = "action", conflicts_with_all = ["hmac", "renew_time_period", "expiry_time_period"])]
     pub create: bool,
-    /// Extend a token's life.
+    /// Renew a token.
     #[arg(long, group = "action", requires = "hmac", conflicts_with = "expiry_time_period")]
     pub renew: bool,
-    /// End a token, or set when it ends.
+    /// Expire a token, or set its expiry time.
     #[arg(long, group = "action", requires = "hmac", conflicts_with = "renew_time_period")]
     pub expire: bool,
     /// List the tokens that you may see.
     #[arg(long, group = "action")]
     #[arg(conflicts_with_all = ["hmac", "max_life_time_period", "renew_time_period", "expiry_time_period"])]
     pub describe: bool,
-    /// With --create, whose token it is; with --describe, whose tokens to list, and may be repeated.
+    /// With --create, the token's owner. With --describe, an owner to filter by; may be repeated.
     #[arg(long, value_name = "User:NAME", value_parser = principal, conflicts_with = "hmac")]
     pub owner_principal: Vec<(String, String)>,
-    /// Who may renew and end the new token, besides its owner; may be repeated.
+    /// A principal that may renew and expire the new token, besides its owner; may be repeated.
     #[arg(long, value_name = "User:NAME", value_parser = principal, conflicts_with = "hmac")]
     pub renewer_principal: Vec<(String, String)>,
-    /// The new token's longest life; -1 for the cluster's limit.
+    /// The new token's maximum lifetime; -1 for the cluster's limit.
     #[arg(long, value_name = "MS", default_value_t = -1, allow_negative_numbers = true, conflicts_with = "hmac")]
     pub max_life_time_period: i64,
     /// How long the renewed token is valid; -1 for the cluster's limit.
     #[arg(long, value_name = "MS", default_value_t = -1, allow_negative_numbers = true)]
     pub renew_time_period: i64,
-    /// When the token ends; -1 for at once.
+    /// Time until the token expires; -1 expires it immediately.
     #[arg(long, value_name = "MS", default_value_t = -1, allow_negative_numbers = true)]
     pub expiry_time_period: i64,
     /// The token's HMAC, as --create and --describe print it.
@@ -125,7 +125,8 @@ fn explained(error: ClientError) -> Failure {
     let why = match error.code() {
         Some(ErrorCode::DelegationTokenAuthDisabled) => "set the same delegation.token.secret.key on all nodes",
         Some(ErrorCode::DelegationTokenRequestNotAllowed) => {
-            "log in with SASL or a client certificate, and not with a token; --command-config names the file for that"
+            "authenticate with SASL or a client certificate, not with a token; pass the credentials with \
+             --command-config"
         }
         Some(ErrorCode::DelegationTokenAuthorizationFailed) => {
             "a token for another user needs CreateTokens on that user"
@@ -134,7 +135,9 @@ fn explained(error: ClientError) -> Failure {
         Some(ErrorCode::DelegationTokenExpired) => "the token has expired; create a new one",
         Some(ErrorCode::DelegationTokenOwnerMismatch) => "only the token's owner and its renewers may do this",
         Some(ErrorCode::InvalidPrincipalType) => "owners and renewers are written as User:NAME",
-        Some(ErrorCode::PolicyViolation) => "there are too many tokens, or too many renewers; end tokens with --expire",
+        Some(ErrorCode::PolicyViolation) => {
+            "there are too many tokens, or too many renewers; remove tokens with --expire"
+        }
         Some(ErrorCode::UnsupportedVersion) => {
             "upgrade all nodes, then run: kafka-features upgrade --feature raftsman.metadata.version=1"
         }

@@ -1,4 +1,4 @@
-//! `raftsman kafka-delete-records`: kafka-delete-records.sh's flags and words.
+//! `raftsman kafka-delete-records`: kafka-delete-records.sh's flags and output.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -19,8 +19,8 @@ pub struct DeleteRecordsArguments {
     /// Where the cluster is.
     #[command(flatten)]
     pub connection: ConnectionArguments,
-    /// A JSON file with an offset for each partition: what lies below goes, all of it for -1.
-    /// {"partitions": [{"topic": "foo", "partition": 1, "offset": 1}], "version": 1}
+    /// A JSON file with an offset for each partition. Records before the offset are deleted; -1
+    /// deletes all. {"partitions": [{"topic": "foo", "partition": 1, "offset": 1}], "version": 1}
     #[arg(long, value_name = "FILE")]
     pub offset_json_file: PathBuf,
 }
@@ -57,7 +57,7 @@ fn offsets(json: &Value) -> Result<BTreeMap<TopicPartition, i64>, String> {
     for entry in partitions {
         let at = topic_partition(entry)?;
         let offset = field(entry, "offset").and_then(integer);
-        let offset = offset.ok_or_else(|| format!("offset is missing or is no number in {entry}"))?;
+        let offset = offset.ok_or_else(|| format!("offset is missing or is not a number in {entry}"))?;
         if offsets.insert(at.clone(), offset).is_some() {
             duplicates.push(at.to_string());
         }

@@ -62,7 +62,7 @@ fn unreachable(servers: &str, cause: &str) -> String {
     }
     let is_here = |server: &str| ["localhost:", "127.", "[::1]"].iter().any(|host| server.starts_with(host));
     let hint = if cause.contains("lookup address") {
-        "this machine does not know the name; the name of a container is known only in its network"
+        "the host name cannot be resolved; a container's name resolves only within its network"
     } else if servers.split(',').any(is_here) {
         "does a node run there? `raftsman server` starts one; in a container, localhost is the container itself"
     } else {

@@ -17,25 +17,25 @@ pub struct GetOffsetsArguments {
     /// Where the cluster is.
     #[command(flatten)]
     pub connection: ConnectionArguments,
-    /// Topics and partitions: orders:0,payments:2-5,.*:-1 with regular expressions, the end of a
-    /// range left out.
+    /// Topic patterns and partitions, such as orders:0,payments:2-5,.*:-1. The end of a range is
+    /// exclusive.
     #[arg(long, value_name = "LIST")]
     pub topic_partitions: Option<String>,
-    /// The topics whose names match.
+    /// Regular expression for the topics.
     #[arg(long, value_name = "REGEX")]
     pub topic: Option<String>,
-    /// Only these partitions, with commas between.
+    /// Only these partitions (comma-separated).
     #[arg(long, value_name = "NUMBERS")]
     pub partitions: Option<String>,
     /// latest (-1), earliest (-2), max-timestamp (-3), earliest-local (-4), latest-tiered (-5),
-    /// earliest-pending-upload (-6), or a time in milliseconds since 1970 or like
+    /// earliest-pending-upload (-6), or a Unix timestamp in milliseconds, or a time such as
     /// 2024-05-17T08:30:00.000.
     #[arg(long, value_name = "TIME", default_value = "latest", allow_hyphen_values = true)]
     pub time: String,
-    /// Leave out the brokers' own topics.
+    /// Exclude internal topics.
     #[arg(long)]
     pub exclude_internal_topics: bool,
-    /// How many offsets of each partition, as before Kafka 3. Brokers tell only one.
+    /// Legacy flag: the number of offsets per partition. Brokers return only one.
     #[arg(long, hide = true, value_parser = ["1"])]
     pub offsets: Option<String>,
 }

@@ -14,7 +14,7 @@ pub struct GroupsArguments {
     /// Where the cluster is.
     #[command(flatten)]
     pub connection: ConnectionArguments,
-    /// List groups: the one thing there is to do.
+    /// List groups.
     #[arg(long, required = true)]
     pub list: bool,
     /// Only groups of this type: classic, consumer, share or streams.

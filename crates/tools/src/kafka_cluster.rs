@@ -26,15 +26,15 @@ pub struct KafkaClusterArguments {
 pub enum ClusterCommand {
     /// Print the cluster's id.
     ClusterId,
-    /// Forget a broker that is stopped for good.
+    /// Unregister a decommissioned broker.
     Unregister {
         /// The broker.
         #[arg(long, short)]
         id: i32,
     },
-    /// List where the nodes listen.
+    /// List the nodes' endpoints.
     ListEndpoints {
-        /// Brokers that are down, too.
+        /// Include fenced brokers.
         #[arg(long)]
         include_fenced_brokers: bool,
     },

@@ -19,8 +19,8 @@ pub struct LeaderElectionArguments {
     /// Where the cluster is.
     #[command(flatten)]
     pub connection: ConnectionArguments,
-    /// preferred for the first replica of each partition, unclean for any replica where none in
-    /// sync is left.
+    /// preferred elects each partition's first replica; unclean elects an out-of-sync replica if no
+    /// in-sync replica is left.
     #[arg(long, value_name = "TYPE")]
     pub election_type: Option<String>,
     /// All partitions that need an election.

@@ -45,10 +45,11 @@ use crate::failure::Failure;
 pub enum Tool {
     /// Create, list, describe, change and delete topics, as kafka-topics.sh does.
     KafkaTopics(topics::TopicsArguments),
-    /// List, describe and delete consumer groups and move their offsets, as
+    /// List, describe and delete consumer groups and reset their offsets, as
     /// kafka-consumer-groups.sh does.
     KafkaConsumerGroups(consumer_groups::ConsumerGroupsArguments),
-    /// List, describe and delete share groups and move their offsets, as kafka-share-groups.sh does.
+    /// List, describe and delete share groups and reset their offsets, as kafka-share-groups.sh
+    /// does.
     KafkaShareGroups(share_groups::ShareGroupsArguments),
     /// List, describe, reset and delete groups of Kafka Streams applications, as kafka-streams-groups.sh does.
     KafkaStreamsGroups(streams_groups::StreamsGroupsArguments),
@@ -60,31 +61,31 @@ pub enum Tool {
     KafkaGetOffsets(get_offsets::GetOffsetsArguments),
     /// List groups of all kinds, as kafka-groups.sh does.
     KafkaGroups(groups::GroupsArguments),
-    /// Choose which of their own metrics clients send, as kafka-client-metrics.sh does.
+    /// Manage client metrics subscriptions, as kafka-client-metrics.sh does.
     KafkaClientMetrics(client_metrics::ClientMetricsArguments),
-    /// Create, renew, end and list delegation tokens, as kafka-delegation-tokens.sh does.
+    /// Create, renew, expire and list delegation tokens, as kafka-delegation-tokens.sh does.
     KafkaDelegationTokens(delegation_tokens::DelegationTokensArguments),
     /// Elect leaders of partitions, as kafka-leader-election.sh does.
     KafkaLeaderElection(leader_election::LeaderElectionArguments),
-    /// Show which requests the brokers serve, as kafka-broker-api-versions.sh does.
+    /// Show the API versions that brokers support, as kafka-broker-api-versions.sh does.
     KafkaBrokerApiVersions(broker_api_versions::BrokerApiVersionsArguments),
-    /// Print a cluster's id and nodes, or forget a broker, as kafka-cluster.sh does.
+    /// Print a cluster's id and nodes, or unregister a broker, as kafka-cluster.sh does.
     KafkaCluster(kafka_cluster::KafkaClusterArguments),
-    /// Show the state of the controllers, as kafka-metadata-quorum.sh does.
+    /// Describe or change the controller quorum, as kafka-metadata-quorum.sh does.
     KafkaMetadataQuorum(metadata_quorum::MetadataQuorumArguments),
-    /// Show and change levels of features, as kafka-features.sh does.
+    /// Show and change feature levels, as kafka-features.sh does.
     KafkaFeatures(features::FeaturesArguments),
-    /// Show transactions and end hanging ones, as kafka-transactions.sh does.
+    /// Show transactions and abort hanging ones, as kafka-transactions.sh does.
     KafkaTransactions(transactions::TransactionsArguments),
     /// Move replicas to other brokers, as kafka-reassign-partitions.sh does.
     KafkaReassignPartitions(reassign_partitions::ReassignPartitionsArguments),
-    /// Let a Kafka Streams application start over, as kafka-streams-application-reset.sh does.
+    /// Reset a Kafka Streams application, as kafka-streams-application-reset.sh does.
     KafkaStreamsApplicationReset(streams_reset::StreamsResetArguments),
     /// Delete the oldest records of partitions, as kafka-delete-records.sh does.
     KafkaDeleteRecords(delete_records::DeleteRecordsArguments),
     /// Show which replicas the brokers' log directories hold, as kafka-log-dirs.sh does.
     KafkaLogDirs(log_dirs::LogDirsArguments),
-    /// Show what is in the files of a log, as kafka-dump-log.sh does.
+    /// Print log segments and indexes, as kafka-dump-log.sh does.
     #[command(alias = "kafka-dump-log")]
     DumpLog(dump_log::DumpLogArguments),
     /// Send lines from standard input to a topic, as kafka-console-producer.sh does.
@@ -93,15 +94,15 @@ pub enum Tool {
     KafkaConsoleConsumer(console_consumer::ConsumerArguments),
     /// Print records as a member of a share group, as kafka-console-share-consumer.sh does.
     KafkaConsoleShareConsumer(console_share_consumer::ShareConsumerArguments),
-    /// Measure how fast records are written, as kafka-producer-perf-test.sh does.
+    /// Measure producer throughput, as kafka-producer-perf-test.sh does.
     KafkaProducerPerfTest(performance::ProducerPerformanceArguments),
-    /// Measure how fast records are read, as kafka-consumer-perf-test.sh does.
+    /// Measure consumer throughput, as kafka-consumer-perf-test.sh does.
     KafkaConsumerPerfTest(performance::ConsumerPerformanceArguments),
-    /// Measure how long records take from a producer to a consumer, as kafka-e2e-latency.sh does.
+    /// Measure end-to-end latency, as kafka-e2e-latency.sh does.
     KafkaE2eLatency(performance::LatencyArguments),
-    /// Write counted records and print what becomes of each, as kafka-verifiable-producer.sh does.
+    /// Produce numbered records and print each result, as kafka-verifiable-producer.sh does.
     KafkaVerifiableProducer(verifiable::VerifiableProducerArguments),
-    /// Read records in a group and print what happens, as kafka-verifiable-consumer.sh does.
+    /// Consume in a group and print each event, as kafka-verifiable-consumer.sh does.
     KafkaVerifiableConsumer(verifiable::VerifiableConsumerArguments),
 }
 

@@ -1,4 +1,4 @@
-//! `raftsman kafka-log-dirs`: kafka-log-dirs.sh's flags, words and JSON.
+//! `raftsman kafka-log-dirs`: kafka-log-dirs.sh's flags, messages and JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
@@ -17,13 +17,13 @@ pub struct LogDirsArguments {
     /// Where the cluster is.
     #[command(flatten)]
     pub connection: ConnectionArguments,
-    /// Describe log directories: the one thing there is to do.
+    /// Describe log directories.
     #[arg(long, required = true)]
     pub describe: bool,
-    /// Only these topics, with commas between.
+    /// Only these topics (comma-separated).
     #[arg(long, value_name = "TOPICS", default_value = "", hide_default_value = true)]
     pub topic_list: String,
-    /// Only these brokers, with commas between.
+    /// Only these brokers (comma-separated).
     #[arg(long, value_name = "IDS", default_value = "", hide_default_value = true)]
     pub broker_list: String,
 }
@@ -36,7 +36,7 @@ impl LogDirsArguments {
     fn brokers(&self) -> Result<BTreeSet<i32>, Failure> {
         let ids = self.broker_list.split(',').filter(|id| !id.is_empty());
         let parsed: Result<_, _> = ids.map(|id| id.trim().parse::<i32>().map_err(|_| id)).collect();
-        parsed.map_err(|id| Failure::Usage(format!("--broker-list: {id:?} is no broker's id")))
+        parsed.map_err(|id| Failure::Usage(format!("--broker-list: {id:?} is not a broker ID")))
     }
 }
 

@@ -111,7 +111,7 @@ fn register_and_show(desk: &Desk) {
     desk.schemas("show orders-value", 0, "id 2, AVRO\nIt refers to Customer=shop/customer@1\n{");
     desk.schemas("show orders-value 2", 1, "40402");
     desk.schemas("show --id 1", 0, CUSTOMER);
-    desk.schemas("list --command-property basic.auth.user.info=admin:wrong", 2, "needs a valid login");
+    desk.schemas("list --command-property basic.auth.user.info=admin:wrong", 2, "needs valid credentials");
     desk.schemas("list --command-property schema.registry.ssl.truststore.location=", 2, "certificate");
 }
 

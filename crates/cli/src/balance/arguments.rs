@@ -14,23 +14,23 @@ pub struct BalanceArguments {
     /// Move the replicas. Without this flag the command only shows what it would move, and why.
     #[arg(long)]
     execute: bool,
-    /// Empty these brokers, with commas between, before they leave the cluster. They are cordoned, and
-    /// get no replicas until cordoned.log.dirs is removed from their settings.
+    /// Comma-separated brokers to drain for decommissioning. They stay cordoned, and receive no
+    /// replicas, until cordoned.log.dirs is removed from their settings.
     #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = broker_id)]
     pub drain: Vec<i32>,
-    /// With --execute: the most bytes per second that a broker may send and receive for it, like
-    /// 50000000 or 50MB.
+    /// With --execute: replication throttle per broker in bytes per second, such as 50000000 or
+    /// 50MB.
     #[arg(long, value_name = "BYTES", value_parser = rate)]
     pub throttle: Option<i64>,
-    /// How full a broker's disks may get, in percent. By default as the cluster says with
+    /// Maximum disk usage per broker, in percent. Defaults to the cluster's
     /// balancer.max.disk.usage.percent, or 95.
     #[arg(long, value_name = "PERCENT", value_parser = percent)]
     pub max_disk_usage: Option<u64>,
     /// Print the moves as a file for kafka-reassign-partitions.
     #[arg(long)]
     json: bool,
-    /// Cancel all moves of replicas that are under way, also those of other tools, and remove their
-    /// limits.
+    /// Cancel all ongoing reassignments, including those of other tools, and remove their
+    /// throttles.
     #[arg(long)]
     cancel: bool,
 }
@@ -63,7 +63,7 @@ impl BalanceArguments {
             (false, true, false) => Action::WriteJson,
             (false, false, true) if self.drain.is_empty() => Action::Cancel,
             _ => {
-                let words = "--execute, --json and --cancel do not go together, nor do --cancel and --drain";
+                let words = "--execute, --json and --cancel are mutually exclusive, as are --cancel and --drain";
                 return Err(Failure::Usage(words.to_owned()));
             }
         };

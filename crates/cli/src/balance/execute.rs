@@ -112,7 +112,7 @@ pub async fn cancel(client: &Client, servers: &str) -> Result<ExitCode, Failure>
     say!("{} cancelled.", count(moving.len() - left, "move"));
     if left > 0 {
         return Err(Failure::Said(format!(
-            "{} cannot be cancelled and go on, with their limits.",
+            "{} cannot be cancelled and continue with their throttles.",
             count(left, "move")
         )));
     }
@@ -307,7 +307,9 @@ impl<'a> PlanExecution<'a> {
             if now == Some(&state.target) {
                 over.push(at);
             } else if state.lost.get_or_insert_with(Instant::now).elapsed() > LOST_AFTER {
-                complain!("{at} does not move any more: somebody else has cancelled it, or its topic is deleted");
+                complain!(
+                    "{at} is no longer being reassigned: another client cancelled the move, or the topic was deleted"
+                );
                 self.partitions -= 1;
                 self.under_way.remove(&at);
             }
@@ -365,14 +367,15 @@ impl<'a> PlanExecution<'a> {
         };
         match taken_back.await {
             Ok(0) => say!(
-                "{} of {} moved, {} cancelled. The same command goes on from here.",
+                "{} of {} moved, {} cancelled. Run the same command to resume.",
                 self.moved,
                 count(self.partitions, "partition"),
                 under_way.len()
             ),
-            Ok(left) => complain!("{} cannot be cancelled and go on.", count(left, "move")),
+            Ok(left) => complain!("{} cannot be cancelled and continue.", count(left, "move")),
             Err(error) => complain!(
-                "Moves under way go on, with their limits: {error}\n`raftsman balance --cancel` ends both, the same command goes on."
+                "Ongoing moves continue with their throttles: {error}\n\
+                 Run `raftsman balance --cancel` to cancel them, or the same command to resume."
             ),
         }
         ended.map(|()| ExitCode::from(INTERRUPTED))

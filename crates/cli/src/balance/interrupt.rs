@@ -25,10 +25,10 @@ impl Interrupt {
         let (sender, asked) = watch::channel(false);
         tokio::spawn(async move {
             next(&mut signals).await;
-            complain!("\nStops: moves under way are cancelled. A second Ctrl-C leaves them under way.");
+            complain!("\nStopping: cancelling ongoing moves. Press Ctrl-C again to leave them running.");
             sender.send_replace(true);
             next(&mut signals).await;
-            complain!("Moves go on, with their limits: `raftsman balance --cancel` ends both.");
+            complain!("Moves continue with their throttles: `raftsman balance --cancel` cancels them.");
             std::process::exit(i32::from(INTERRUPTED));
         });
         Ok(Interrupt { asked })

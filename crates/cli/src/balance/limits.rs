@@ -1,4 +1,4 @@
-//! Limits for how fast replicas move, in Kafka's settings of topics and brokers (KIP-73).
+//! Replication throttles, set through topic and broker settings (KIP-73).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -1,9 +1,9 @@
-//! `raftsman balance`: spreads replicas evenly over the brokers, or empties brokers that are to
-//! leave. It uses requests that Apache Kafka's brokers serve, too.
+//! `raftsman balance`: spreads replicas evenly over the brokers, or drains brokers for
+//! decommissioning. It uses requests that Apache Kafka's brokers serve, too.
 //!
 //! Reading order: `arguments`, `survey` (what the cluster looks like), `tables` (what is shown),
-//! `execute`, which uses `drain`, `limits`, `progress` and `interrupt`. The crate `balancer` decides
-//! what moves.
+//! `execute`, which uses `drain`, `limits`, `progress` and `interrupt`. The crate `balancer`
+//! decides what moves.
 
 mod arguments;
 mod drain;

@@ -49,7 +49,9 @@ impl ClusterSnapshot {
         for (id, answer) in live.iter().zip(asked) {
             match answer {
                 Ok(found) => drop(disks.insert(*id, found)),
-                Err(error) => complain!("WARN broker {id} does not say what it holds, so it gets nothing: {error}"),
+                Err(error) => complain!(
+                    "WARN cannot describe the log directories of broker {id}, so it receives no replicas: {error}"
+                ),
             }
         }
         let max_disk_usage = match arguments.max_disk_usage {
@@ -91,7 +93,9 @@ async fn max_disk_usage(client: &Client) -> Result<u64, Failure> {
     let entries = match client.describe_configs(&cluster).await {
         Ok(entries) => entries,
         Err(ClientError::Server { code: ErrorCode::ClusterAuthorizationFailed, .. }) => {
-            complain!("WARN the cluster's settings may not be read: --max-disk-usage says how full disks may get");
+            complain!(
+                "WARN not authorized to read the cluster's settings: set the disk usage limit with --max-disk-usage"
+            );
             Vec::new()
         }
         Err(error) => return Err(error.into()),
@@ -157,9 +161,7 @@ fn survey(
     }
     found.moving = moving;
     if !found.cluster.brokers.iter().any(|broker| broker.availability == BrokerAvailability::Present) {
-        return Err(Failure::Said(
-            "No broker could take a replica: all of them leave, are away or cordoned.".to_owned(),
-        ));
+        return Err(Failure::Said("No broker could take a replica: all are draining, offline or cordoned.".to_owned()));
     }
     Ok(found)
 }

@@ -17,7 +17,10 @@ const MOST_ROWS: usize = 20;
 pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
     brokers(survey, plan).print();
     if !survey.moving.is_empty() {
-        say!("\n{} are being moved already. They count where they go.", count(survey.moving.len(), "partition"));
+        say!(
+            "\n{} are being moved already. They are counted on their target brokers.",
+            count(survey.moving.len(), "partition")
+        );
     }
     if plan.moves.is_empty() {
         say!("\nNothing has to move.");

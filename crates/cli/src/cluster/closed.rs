@@ -14,25 +14,25 @@ use crate::secure::{self, JAVA_CLIENT, NODE_KEYSTORE};
 /// The distance from a node's port for controllers to its port for brokers.
 const TO_BROKER_PORTS: u16 = 20;
 
-/// Where a closed cluster has its certificates and properties.
+/// Where a secured cluster has its certificates and properties.
 pub fn folder(directory: &Path) -> PathBuf {
     directory.join("secure")
 }
 
-/// Refuses to open a closed cluster, and to close one that has no administrator in its metadata.
+/// Rejects switching `--secure` off, or on for a cluster without an administrator in its metadata.
 pub fn check_kind(directory: &Path, is_secure: bool) -> Result<(), String> {
     let (kind, how) = match (folder(directory).is_dir(), is_secure) {
-        (true, false) => ("a closed", "with"),
-        (false, true) if directory.join("node-1").is_dir() => ("an open", "without"),
+        (true, false) => ("a secured", "with"),
+        (false, true) if directory.join("node-1").is_dir() => ("an unsecured", "without"),
         _ => return Ok(()),
     };
     Err(format!(
-        "{} holds {kind} cluster: start it {how} --secure, or give another folder with --dir",
+        "{} holds {kind} cluster: start it {how} --secure, or give another directory with --dir",
         directory.display()
     ))
 }
 
-/// Gives the nodes the listeners of a closed cluster. A user's `--override` stays the last.
+/// Gives the nodes the listeners of a secured cluster. A user's `--override` stays the last.
 pub fn add_listeners(layouts: &mut [NodeLayout]) {
     for layout in layouts {
         let (clients, controller) = (layout.place.clients, layout.place.controller);

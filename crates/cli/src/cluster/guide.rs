@@ -23,7 +23,7 @@ pub struct NodeSummary {
 }
 
 /// What to type next. `program` is how the user calls this program, and `secure` the folder with
-/// the files of a closed cluster.
+/// the files of a secured cluster.
 pub fn text(
     program: &str,
     nodes: &[NodeSummary],
@@ -71,10 +71,11 @@ pub fn text(
     {
         let _ = write!(
             text,
-            "\nLose a node and see it go on:\n  \
+            "\n\
+             Kill a node to see failover:\n  \
              kill -9 {pid}\n  \
              {topics} --describe --topic orders\n\
-             A node that ended is started again after {} s.\n",
+             A node that exits is restarted after {} s.\n",
             RESTART_AFTER.as_secs()
         );
     }
@@ -110,8 +111,9 @@ fn browser(address: &str, secure: Option<&Path>) -> String {
 fn other_clients(folder: &Path, bootstrap: &str) -> String {
     format!(
         "  kcat -F {} -b {bootstrap} -C -t orders\n\
-         The cluster is closed: a client needs TLS, a login with SCRAM-SHA-512, and ACLs. These files log in as {ADMIN},\n\
-         who may do everything; kafka-configs makes further users, and kafka-acls gives them rights.",
+         The cluster is secured: a client needs TLS, SCRAM-SHA-512 authentication, and ACLs.\n\
+         These files authenticate as the super user {ADMIN}.\n\
+         Create more users with kafka-configs, and grant them permissions with kafka-acls.",
         folder.join(LIBRDKAFKA_CLIENT).display()
     )
 }

@@ -50,19 +50,20 @@ const FIRST_FREE_PORT: u16 = 1_024;
 /// Run a cluster on this machine: one process per node, restarted when killed.
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
-    /// How many nodes.
+    /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
-    /// Where the data and the logs of the nodes lie; a cluster that is there goes on.
+    /// Directory for the nodes' data and logs. An existing cluster in it is restarted.
     #[arg(long, value_name = "FOLDER", default_value = "./raftsman-data")]
     dir: PathBuf,
-    /// The first node's port for clients; the others count up from it, controllers from 1000 above.
+    /// Client port of the first node. Other nodes use the following ports; controller ports are
+    /// 1000 higher.
     #[arg(long, value_name = "PORT", default_value_t = 9092, value_parser = clap::value_parser!(u16).range(1..=64_500))]
     base_port: u16,
-    /// A setting for every node, over those that a cluster on one machine gets; may be repeated.
+    /// Override a setting on every node; may be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
     overrides: Vec<(String, String)>,
-    /// Close the cluster: TLS, logins and ACLs, with the files for an administrator in its folder.
+    /// Enable TLS, authentication and ACLs, and write admin credentials to the cluster's directory.
     #[arg(long)]
     secure: bool,
 }
@@ -109,9 +110,8 @@ async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
     // All folders are created first, because the next start counts them.
     for layout in &layouts {
         let directory = &layout.place.directory;
-        std::fs::create_dir_all(directory).map_err(|error| {
-            format!("{}: {error}; choose a folder that you may write to with --dir", directory.display())
-        })?;
+        std::fs::create_dir_all(directory)
+            .map_err(|error| format!("{}: {error}; choose a writable directory with --dir", directory.display()))?;
     }
     let mut nodes: Vec<Node> = layouts.into_iter().map(Node::new).collect();
     let outcome = run_nodes(arguments, &mut nodes, &security, &mut end).await;
@@ -150,9 +150,9 @@ async fn run_nodes(
     let secure = arguments.secure.then(|| closed::folder(&arguments.dir));
     let (took, secure) = (started.elapsed(), secure.as_deref());
     say!("{}", guide::text(&program(), &shown, controller, console, took, &arguments.dir, secure));
-    supervisor::supervise(nodes, end).await.map_err(|error| format!("watching over the nodes: {error}"))?;
+    supervisor::supervise(nodes, end).await.map_err(|error| format!("supervising the nodes: {error}"))?;
     let flag = if arguments.secure { " --secure" } else { "" };
-    say!("\nStopping; `{} cluster{flag}` goes on with the same data.", program());
+    say!("\nStopping; `{} cluster{flag}` restarts with the same data.", program());
     Ok(())
 }
 
@@ -220,13 +220,13 @@ fn spare_port(port: Option<u16>) -> Option<u16> {
 fn check_directory(directory: &Path, nodes: usize) -> Result<(), String> {
     let shown = directory.display();
     if directory.to_string_lossy().contains(',') {
-        return Err(format!("--dir {shown}: the name of a folder for data must not hold a comma"));
+        return Err(format!("--dir {shown}: the path of a data directory must not contain a comma"));
     }
     let there = (1..).take_while(|id| directory.join(format!("node-{id}")).is_dir()).count();
     if there != 0 && there != nodes {
         return Err(format!(
-            "{shown} holds a cluster of {there} nodes, not of {nodes}: start it with --nodes {there}, or give another \
-             folder with --dir"
+            "{shown} holds a cluster of {there} nodes, not of {nodes}: start it with --nodes {there}, or give \
+             another directory with --dir"
         ));
     }
     Ok(())

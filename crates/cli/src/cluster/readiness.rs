@@ -40,7 +40,7 @@ async fn ask(address: SocketAddr, security: &Security) -> DescribeResult {
 pub fn judge(views: &[(SocketAddr, DescribeResult)]) -> Result<i32, String> {
     let mut controllers = Vec::new();
     for (address, view) in views {
-        let cluster = view.as_ref().map_err(|error| format!("{address} does not answer yet: {error}"))?;
+        let cluster = view.as_ref().map_err(|error| format!("{address} does not respond yet: {error}"))?;
         let serving = cluster.brokers.iter().filter(|broker| !broker.is_fenced).count();
         if serving < views.len() {
             return Err(format!("{address} sees {serving} of {} brokers", views.len()));
@@ -81,7 +81,7 @@ mod tests {
             ([view(Some(2), &[]), view(Some(2), &[1])], "sees 1 of 2 brokers"),
             ([view(Some(2), &[]), view(None, &[])], "no active controller"),
             ([view(Some(2), &[]), view(Some(1), &[])], "do not agree"),
-            ([view(Some(2), &[]), Err(ClientError::Closed)], "does not answer yet"),
+            ([view(Some(2), &[]), Err(ClientError::Closed)], "does not respond yet"),
         ] {
             let error = judged(views).unwrap_err();
             assert!(error.contains(why), "{error}");

@@ -47,10 +47,10 @@ pub struct Arguments {
     /// Partitions of the topic.
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..=100))]
     partitions: i32,
-    /// Records a second over all partitions [default: 200 for each partition].
+    /// Records per second across all partitions [default: 200 for each partition].
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     rate: Option<u32>,
-    /// Seconds of calm before each kill and in the end.
+    /// Seconds of steady load before each kill and at the end.
     #[arg(long, hide = true, default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..=3600))]
     seconds: u16,
     /// Alters one acknowledged batch in what was read back: the demo must notice.

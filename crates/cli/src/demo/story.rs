@@ -277,7 +277,7 @@ impl Story {
             return Err(format!("{outstanding} records got neither ack nor error in {} s", PATIENCE.as_secs()));
         }
         if let Some(failure) = self.progress.lock().first_failure.clone() {
-            self.screen.say(&format!("The producer gave records up: {failure}"));
+            self.screen.say(&format!("The producer failed to deliver records: {failure}"));
         }
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -290,7 +290,7 @@ impl Story {
                 return Ok(());
             }
             if Instant::now() >= deadline {
-                return Err(format!("the consumer stands still at {read} of {acked} acknowledged records"));
+                return Err(format!("the consumer is stalled at {read} of {acked} acknowledged records"));
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }

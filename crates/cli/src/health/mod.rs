@@ -1,7 +1,7 @@
-//! `raftsman health`: is a cluster well?
+//! `raftsman health`: checks cluster health.
 //!
-//! `directories`, `leaders` and `quorum` each ask about one thing, and `report` judges. Scripts parse
-//! the output: lines keep their form, and new ones avoid the words of the old ones.
+//! `directories`, `leaders` and `quorum` each run one check, and `report` evaluates the results.
+//! Scripts parse the output: lines keep their form, and new ones avoid the words of the old ones.
 
 mod directories;
 mod leaders;
@@ -24,17 +24,17 @@ use report::Report;
 /// `raftsman health`.
 #[derive(Debug, Args)]
 pub struct HealthArguments {
-    /// The cluster, host:port with commas between.
+    /// Brokers to connect to, as a comma-separated list of host:port.
     #[arg(long, default_value = "127.0.0.1:9092", value_name = "HOST:PORT", value_parser = raftsman_tools::kafka::servers)]
     pub bootstrap_server: String,
-    /// A file with properties of the client, such as its login.
+    /// Client properties file, for example with TLS and authentication settings.
     #[arg(long, value_name = "FILE")]
     pub command_config: Option<PathBuf>,
-    /// How long to wait for an answer.
+    /// Response timeout in milliseconds.
     #[arg(long, default_value_t = 5000, value_name = "MS")]
     pub timeout_ms: u64,
-    /// Only ask whether a server answers and is in contact with its cluster, as a container's
-    /// health check should: that another node is down is no reason to call this one ill.
+    /// Check only that the server responds and is connected to its cluster, ignoring failures of
+    /// other nodes. Suitable for a container health check.
     #[arg(long)]
     pub server_only: bool,
 }

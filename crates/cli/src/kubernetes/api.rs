@@ -36,7 +36,7 @@ pub async fn get(path: &str) -> Result<Option<Value>, Failure> {
 async fn attempt(client: &HttpClient, path: &str, token: &str) -> Result<Option<Value>, String> {
     let login = format!("Bearer {}", token.trim());
     let (status, body) = client.send(path, &[("authorization", &login)], None).await.map_err(|why| why.to_string())?;
-    let body: Value = serde_json::from_slice(&body).map_err(|_| format!("{status}, and the answer is not JSON"))?;
+    let body: Value = serde_json::from_slice(&body).map_err(|_| format!("{status}, and the response is not JSON"))?;
     match status.as_u16() {
         200 => Ok(Some(body)),
         404 => Ok(None),

@@ -16,7 +16,7 @@ pub struct BeforeUpgradeArguments {
     /// The namespace of the StatefulSet.
     #[arg(long)]
     namespace: String,
-    /// What its annotation raftsman/fixed must be.
+    /// Expected value of the StatefulSet's annotation raftsman/fixed.
     #[arg(long, value_name = "TEXT")]
     fixed: String,
 }

@@ -12,10 +12,10 @@ pub struct Layout {
     /// The StatefulSet of the nodes.
     #[arg(long, value_name = "NAME")]
     pub stateful_set: String,
-    /// The domain of its headless Service.
+    /// Domain of the headless Service.
     #[arg(long)]
     pub domain: String,
-    /// How many of the first pods are controllers, too.
+    /// Number of pods, counted from index 0, that are also controllers.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..))]
     pub controllers: u16,
 }

@@ -22,9 +22,9 @@ use raftsman_tools::kafka::block_on;
 pub enum KubernetesCommand {
     /// Start a pod's node, with the id, roles and addresses that follow from the pod's index.
     Node(node::NodeArguments),
-    /// Refuse an upgrade that would lose replicas or split the cluster.
+    /// Reject an upgrade that would lose replicas or split the cluster.
     BeforeUpgrade(before_upgrade::BeforeUpgradeArguments),
-    /// Set the users' passwords, and unregister the brokers that were scaled away.
+    /// Set the users' passwords, and unregister the brokers removed by scaling down.
     AfterUpgrade(after_upgrade::AfterUpgradeArguments),
 }
 

@@ -28,13 +28,13 @@ pub struct NodeArguments {
     /// The host for clients outside of Kubernetes; {index} stands for the pod's index.
     #[arg(long, value_name = "HOST")]
     external_host: Option<String>,
-    /// Their port for pod 0, if each pod has another one.
+    /// External port of pod 0, if each pod has its own port.
     #[arg(long, value_name = "PORT", requires = "external_host")]
     first_node_port: Option<u16>,
-    /// The label of the machine that becomes broker.rack.
+    /// Kubernetes node label to use as broker.rack.
     #[arg(long, value_name = "LABEL", requires = "machine")]
     rack_label: Option<String>,
-    /// The node of Kubernetes on which this pod runs.
+    /// The Kubernetes node on which this pod runs.
     #[arg(long, value_name = "NAME")]
     machine: Option<String>,
     /// A mounted Secret with the users that a new cluster starts with.
@@ -49,7 +49,7 @@ pub fn run(arguments: &NodeArguments, log_level: Option<&str>) -> Result<ExitCod
     }
     if let Some(folder) = &arguments.users {
         // `helm install --wait` runs the hook only when all is ready, also applications that log in.
-        settings.push((node::INITIAL_SCRAM_USERS.name(), Users::read(folder)?.as_first_users()));
+        settings.push((node::INITIAL_SCRAM_USERS.name(), Users::read(folder)?.as_initial_users()));
     }
     settings.extend(super_users(&arguments.properties)?.map(|users| (node::SUPER_USERS.name(), users)));
     let overrides = settings.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();

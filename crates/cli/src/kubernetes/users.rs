@@ -11,7 +11,7 @@ use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{count, say};
 use raftsman_types::{ErrorCode, ScramMechanism};
 
-use crate::secure::first_user;
+use crate::secure::initial_user;
 
 /// Passwords by user. There is at least one.
 pub struct Users(BTreeMap<String, String>);
@@ -41,8 +41,8 @@ impl Users {
     }
 
     /// The value of `initial.scram.users`.
-    pub fn as_first_users(&self) -> String {
-        self.0.iter().map(|(name, password)| first_user(name, password)).collect::<Vec<_>>().join(",")
+    pub fn as_initial_users(&self) -> String {
+        self.0.iter().map(|(name, password)| initial_user(name, password)).collect::<Vec<_>>().join(",")
     }
 
     pub async fn set_passwords(&self, client: &Client) -> Result<(), ClientError> {

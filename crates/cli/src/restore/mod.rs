@@ -1,4 +1,4 @@
-//! `raftsman restore`: brings a cluster or a topic back from the backups in a bucket.
+//! `raftsman restore`: restores a cluster or a topic from backups in object storage.
 //!
 //! Every step adds only what the cluster lacks, so running the command again resumes it.
 //!
@@ -39,35 +39,38 @@ use backup::Backup;
 pub struct RestoreArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// The bucket with the backups: the remote.storage.url of the cluster that made them.
+    /// Object storage location of the backups: the source cluster's remote.storage.url.
     #[arg(long, value_name = "URL")]
     from: String,
-    /// A file with the settings remote.storage.* for the cluster's bucket, such as a broker's own.
+    /// Properties file with the target cluster's remote.storage.* settings, such as a broker's
+    /// server.properties.
     #[arg(long, value_name = "FILE")]
     bucket_config: Option<PathBuf>,
-    /// The same for the bucket of --from, if that needs other settings.
+    /// Properties file with remote.storage.* settings for --from, if they differ from
+    /// --bucket-config.
     #[arg(long, value_name = "FILE")]
     from_config: Option<PathBuf>,
-    /// Whose backups to take, if the bucket has those of several clusters.
+    /// ID of the source cluster, if the bucket has backups of several clusters.
     #[arg(long, value_name = "ID")]
     cluster_id: Option<String>,
     /// Restore only this topic, from the last backup that has it.
     #[arg(long)]
     topic: Option<String>,
-    /// Give the topic this name.
+    /// Restore the topic under this name.
     #[arg(long = "as", value_name = "NAME", requires = "topic")]
     new_name: Option<String>,
-    /// Take no backup from after this time, such as 2026-05-17T08:30:00 (UTC unless it has a zone).
+    /// Ignore backups taken after this time, such as 2026-05-17T08:30:00 (UTC unless it has a
+    /// zone).
     #[arg(long, value_name = "TIME", value_parser = time)]
     as_of: Option<i64>,
     /// A setting for the restored topics, such as retention.ms=-1. May be repeated.
     #[arg(long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
     configs: Vec<(String, String)>,
-    /// Restore a backup that has ACLs although the cluster enforces none, so that all its clients
-    /// can read the records.
+    /// Allow restoring a backup with ACLs into an unsecured cluster, where all clients can read the
+    /// records.
     #[arg(long)]
     into_open_cluster: bool,
-    /// Only show the backups, and the topics in the last of them.
+    /// List the backups, and the topics in the latest one.
     #[arg(long)]
     list: bool,
     /// Only read the backup and verify its checksums. Needs no cluster and changes nothing.
@@ -206,7 +209,7 @@ async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target,
     let Some(of_cluster) = of_cluster.filter(|_| enable.set_in(&settings) == Some(true)) else {
         let url = node::REMOTE_STORAGE_URL;
         return Err(Failure::Said(format!(
-            "the cluster has no bucket to restore into: start its nodes with {enable}=true and {url}"
+            "the cluster has no object storage to restore into: start its nodes with {enable}=true and {url}"
         )));
     };
     let own = bucket_settings(arguments.bucket_config.as_deref())?;

@@ -1,4 +1,4 @@
-//! Restores what belongs to the cluster as a whole. What the cluster has set already stays.
+//! Restores cluster-wide settings, quotas and ACLs. Existing values are kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 

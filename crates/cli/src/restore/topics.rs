@@ -1,4 +1,5 @@
-//! Copies the topics' objects into the cluster's folder, creates the topics, and waits for them.
+//! Copies the topics' objects to the cluster's prefix in object storage, creates the topics, and
+//! waits for them.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -173,8 +174,8 @@ async fn wait_until_served(restore: &Restore<'_>, plan: &Plan) -> Result<(), Fai
     let patience = SERVING_PATIENCE + Duration::from_secs(plan.bytes() >> 20);
     let not_served = |why: String| {
         Failure::Said(format!(
-            "it was created, but is not served; the brokers' logs say why, and they go on trying. If the objects went to \
-             another bucket than the cluster's, delete the topic and run this again: {why}"
+            "it was created, but is not served; the brokers' logs say why, and they keep retrying. If the objects \
+             went to another bucket than the cluster's, delete the topic and run this again: {why}"
         ))
     };
     let unserved = restore.client.unserved_partitions((0..).take(plan.partitions.len()).map(at), patience).await;

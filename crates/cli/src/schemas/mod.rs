@@ -21,19 +21,23 @@ const NO_ANSWER: u8 = 2;
 
 /// `raftsman schemas`.
 #[derive(Debug, Args)]
-#[command(after_help = "The exit code is 0 for yes, 1 for no, and 2 if the files or the registry allow no answer.")]
+#[command(
+    after_help = "Exit code: 0 on success, 1 if a schema is invalid or incompatible, 2 if the files or the registry could not be \
+     checked."
+)]
 pub struct SchemasArguments {
     #[command(subcommand)]
     action: Action,
-    /// avro, protobuf or json. Without it, the ending decides: .avsc, .proto or .json.
+    /// avro, protobuf or json. By default, inferred from the file extension: .avsc, .proto or
+    /// .json.
     #[arg(long, global = true, value_parser = format)]
     format: Option<Format>,
-    /// A schema that the files refer to; NAME is the file's path if it is left out. Repeat it, and
-    /// name each after those that it needs.
+    /// A referenced schema file; NAME defaults to its path. May be repeated; list dependencies
+    /// first.
     #[arg(long = "reference", global = true, value_name = "[NAME=]FILE")]
     references: Vec<String>,
-    /// A schema in the registry that the files refer to; NAME is the subject if it is left out, and
-    /// VERSION the latest. May be repeated.
+    /// A referenced schema in the registry; NAME defaults to the subject, and VERSION to the
+    /// latest. May be repeated.
     #[arg(long, global = true, value_name = "[NAME=]SUBJECT[@VERSION]", value_parser = remote::reference)]
     registered: Vec<Reference>,
     #[command(flatten)]
@@ -42,27 +46,27 @@ pub struct SchemasArguments {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Say whether each file is a valid schema.
+    /// Check that each file is a valid schema.
     Check {
-        /// Also ask the registry whether each file may become the next version of this subject.
+        /// Also check each file's compatibility with this subject in the registry.
         #[arg(long, value_parser = remote::subject)]
         subject: Option<Subject>,
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
     },
-    /// Say whether the last file may follow the versions before it.
+    /// Check that the last file is compatible with the preceding versions.
     Compare {
-        /// BACKWARD, FORWARD or FULL, which look at the version before the last; each also with
-        /// _TRANSITIVE, which looks at all.
+        /// Compatibility level: BACKWARD, FORWARD or FULL check against the previous version; their
+        /// _TRANSITIVE variants check against all.
         #[arg(long, default_value = "BACKWARD", value_parser = level)]
         level: Level,
         /// The versions, oldest first.
         #[arg(required = true, num_args = 2.., value_name = "FILE")]
         files: Vec<PathBuf>,
     },
-    /// Add a file to a subject of the registry, and print its id.
+    /// Register a schema under a subject, and print its ID.
     Register {
-        /// Such as orders-value for the values of the topic orders.
+        /// The subject, such as orders-value for the values of the topic orders.
         #[arg(long, value_parser = remote::subject)]
         subject: Subject,
         /// Have the registry store the schema in its normal form.
@@ -77,13 +81,13 @@ enum Action {
     },
     /// Print a schema of the registry.
     Show {
-        /// With --id, it only says in which context the id counts.
+        /// The subject. With --id, it only selects the context.
         #[arg(required_unless_present = "id", value_parser = remote::subject)]
         subject: Option<Subject>,
-        /// A number, or latest, which is the default.
+        /// A version number, or latest (the default).
         #[arg(value_name = "VERSION", conflicts_with = "id", value_parser = remote::version)]
         number: Option<i32>,
-        /// The schema's id, as records have it.
+        /// The schema ID.
         #[arg(long)]
         id: Option<i32>,
     },
@@ -213,7 +217,9 @@ impl Parser {
     fn parse_text(&self, path: &Path, text: &str) -> Result<Result<Schema, String>, Failure> {
         let shown = path.display();
         let format = self.format.or_else(|| format_of(path)).ok_or_else(|| {
-            Failure::Usage(format!("the ending of {shown} names no format: add --format avro, protobuf or json"))
+            Failure::Usage(format!(
+                "cannot infer the format of {shown} from its extension: add --format avro, protobuf or json"
+            ))
         })?;
         // A file that is a reference too would declare its messages twice.
         let imports = self.references.iter().take_while(|other| format != Format::Protobuf || other.1 != text);

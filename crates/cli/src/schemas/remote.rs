@@ -19,14 +19,14 @@ const REFUSED_SCHEMA: [u64; 3] = [409, 40901, 42201];
 
 #[derive(Debug, Args)]
 pub struct RegistryArguments {
-    /// The registry, such as http://localhost:8081; several URLs of it with commas between.
+    /// Comma-separated URLs of the schema registry, such as http://localhost:8081.
     #[arg(long, global = true, value_name = "URL")]
     registry: Option<String>,
     /// A file with properties of the registry's client: schema.registry.url, basic.auth.user.info,
     /// schema.registry.ssl.truststore.location and others.
     #[arg(long, global = true, value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// A property of the registry's client, over the file; may be repeated.
+    /// A property of the registry's client, overriding --command-config; may be repeated.
     #[arg(long, global = true, value_name = "KEY=VALUE", value_parser = key_value)]
     command_property: Vec<(String, String)>,
 }

@@ -1,5 +1,5 @@
-//! The folder with a cluster's authority and files. Each change first makes all its files in
-//! memory, so that a refusal leaves nothing behind.
+//! The directory with a cluster's CA and generated files. Each change builds all its files in
+//! memory first, so that a rejected change leaves nothing behind.
 
 use std::fs::{self, DirBuilder, OpenOptions, Permissions};
 use std::io::{self, ErrorKind, Write};
@@ -67,9 +67,9 @@ impl Folder<'_> {
             file(JAVA_CLIENT, SECRET, property_files::java_client(plan, &password, pem)),
             file(LIBRDKAFKA_CLIENT, SECRET, property_files::librdkafka_client(plan, &password, &pem_path)),
         ];
-        let first_user = property_files::first_user(&plan.admin, &password);
+        let initial_user = property_files::initial_user(&plan.admin, &password);
         for id in 1..=plan.nodes.len() {
-            files.extend(node_files(plan, id, &authority, days, Some(&first_user))?);
+            files.extend(node_files(plan, id, &authority, days, Some(&initial_user))?);
         }
         // The plan comes last: a folder that has it is complete.
         files.push(file(PLAN, PUBLIC, plan.to_text()));
@@ -108,7 +108,7 @@ impl Folder<'_> {
         let authority = Authority::from_pem(&read(AUTHORITY_CERTIFICATE)?, &read(AUTHORITY_KEY)?)
             .map_err(|error| format!("{}: {error}", self.0.display()))?;
         if authority.expires_at() < SystemTime::now() {
-            return Err(format!("the authority in {} has expired; make a new one in another --dir", self.0.display()));
+            return Err(format!("the CA in {} has expired; create a new one in another --dir", self.0.display()));
         }
         Ok(authority)
     }
@@ -145,13 +145,13 @@ fn node_files(
     id: usize,
     authority: &Authority,
     days: u32,
-    first_user: Option<&str>,
+    initial_user: Option<&str>,
 ) -> Result<[NewFile; 3], String> {
     let folder = PathBuf::from(node_folder(id));
     Ok([
         keystore(plan, id, authority, days)?,
         file(folder.join(AUTHORITY_CERTIFICATE), PUBLIC, authority.certificate_pem()),
-        file(folder.join(SERVER_PROPERTIES), SECRET, property_files::server(plan, id, first_user)),
+        file(folder.join(SERVER_PROPERTIES), SECRET, property_files::server(plan, id, initial_user)),
     ])
 }
 

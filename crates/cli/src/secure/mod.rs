@@ -1,7 +1,8 @@
-//! `raftsman secure`: the certificates and settings of a closed cluster.
+//! `raftsman secure`: the certificates and settings of a secured cluster.
 //!
 //! [`plan`] says which nodes there are, [`property_files`] what their settings are, [`folder`]
-//! writes the files, and [`report`] tells the user. `raftsman cluster --secure` uses the same files.
+//! writes the files, and [`report`] tells the user. `raftsman cluster --secure` uses the same
+//! files.
 
 mod folder;
 mod plan;
@@ -20,7 +21,7 @@ use raftsman_tools::output::{program, say};
 use folder::{AUTHORITY_DAYS, Folder, SERVER_PROPERTIES};
 pub use folder::{JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
 use plan::{Hosts, LAST_PORT, Plan};
-pub use property_files::{AUTHORITY_CERTIFICATE, NODE_KEYSTORE, first_user};
+pub use property_files::{AUTHORITY_CERTIFICATE, NODE_KEYSTORE, initial_user};
 use report::Report;
 
 pub const ADMIN: &str = "admin";
@@ -28,32 +29,32 @@ pub const ADMIN: &str = "admin";
 /// `raftsman secure`.
 #[derive(Debug, Args)]
 pub struct SecureArguments {
-    /// The nodes, each by the name or address that others connect to. Further names of a node
-    /// follow with +, as in kafka1.example.com+10.0.0.1. Without any: one node on localhost.
+    /// Advertised host name or address of each node. Append alternative names with +, as in
+    /// kafka1.example.com+10.0.0.1. Defaults to one node on localhost.
     #[arg(value_name = "HOST", value_delimiter = ',')]
     hosts: Vec<Hosts>,
-    /// Where the files are written.
+    /// Output directory.
     #[arg(long, value_name = "FOLDER", default_value = "./raftsman-secure")]
     dir: PathBuf,
-    /// Where the nodes' folders will be on their machines, such as /etc/raftsman. Unless set, at the
-    /// same path as here.
+    /// Where the nodes' directories will be installed on their hosts, such as /etc/raftsman.
+    /// Defaults to the output directory.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["add", "renew"])]
     install_dir: Option<PathBuf>,
-    /// The port for clients; nodes use the next two among themselves.
+    /// Client port. The next two ports are used between nodes.
     #[arg(long, default_value_t = 9092, conflicts_with_all = ["add", "renew"])]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(LAST_PORT)))]
     port: u16,
-    /// The name of the first user, who may do everything.
+    /// Name of the initial super user.
     #[arg(long, value_name = "NAME", default_value = ADMIN, value_parser = user_name)]
     #[arg(conflicts_with_all = ["add", "renew"])]
     admin: String,
-    /// How long the nodes' certificates are valid.
+    /// Validity of the node certificates in days.
     #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=36_500))]
     days: u32,
-    /// Add the hosts as brokers to the cluster in the folder.
+    /// Add the hosts as brokers to the cluster in --dir.
     #[arg(long, requires = "hosts", conflicts_with = "renew")]
     add: bool,
-    /// Replace the keys and certificates of the hosts, or of all nodes.
+    /// Rotate the keys and certificates of the given hosts, or of all nodes.
     #[arg(long)]
     renew: bool,
 }
@@ -61,7 +62,7 @@ pub struct SecureArguments {
 fn user_name(text: &str) -> Result<String, String> {
     let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "-._@".contains(c));
     match text {
-        "ANONYMOUS" => Err("that is the name of everybody who has not logged in".to_owned()),
+        "ANONYMOUS" => Err("that name is reserved for unauthenticated clients".to_owned()),
         _ if text.is_empty() || !is_plain => Err("expected letters, digits and - . _ @".to_owned()),
         _ => Ok(text.to_owned()),
     }
@@ -78,7 +79,7 @@ fn execute(arguments: &SecureArguments, program: &str) -> Result<String, String>
     let (folder, shown) = (Folder(dir), dir.display());
     let report = |plan| Ok::<_, String>(Report { program, dir, plan, expiry: folder.expiry(*days)? });
     match (folder.plan()?, arguments.add || arguments.renew) {
-        (None, true) => Err(format!("{shown} has no cluster; give the folder of the first run with --dir")),
+        (None, true) => Err(format!("{shown} has no cluster; give the directory of the first run with --dir")),
         (None, false) => {
             let plan = plan_of(arguments)?;
             folder.create(&plan, *days)?;
@@ -122,7 +123,7 @@ fn ids_of(plan: &Plan, hosts: &[Hosts]) -> Result<Vec<usize>, String> {
     let id = |named: &Hosts| {
         let host = named.advertised();
         let id = all.clone().find(|id| plan.node(*id).advertised() == host);
-        let id = id.ok_or_else(|| format!("{host} is no node here; --add makes it one"))?;
+        let id = id.ok_or_else(|| format!("{host} is not a node of this cluster; add it with --add"))?;
         match named.certified().iter().find(|name| !plan.node(id).certified().contains(name)) {
             Some(new) => Err(format!("node {id} lacks the name {new}; add +{new} to its line first")),
             None => Ok(id),

@@ -1,4 +1,4 @@
-//! What a closed cluster consists of. It is kept beside the authority, for later runs.
+//! The layout of a secured cluster. It is stored next to the CA for later runs.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -21,7 +21,7 @@ pub fn node_folder(id: usize) -> String {
 }
 
 /// The value of `initial.scram.users`. It checks the password, and does not reveal it.
-pub fn first_user(name: &str, password: &str) -> String {
+pub fn initial_user(name: &str, password: &str) -> String {
     let (salt, iterations) = (new_salt(&mut rand::rng()), *SCRAM_ITERATIONS.start());
     let salted = salt_password(MECHANISM, password.as_bytes(), &salt, iterations);
     let credential = scram_credential(MECHANISM, &salted, &salt, iterations);
@@ -32,8 +32,8 @@ pub fn first_user(name: &str, password: &str) -> String {
     )
 }
 
-/// A node's `server.properties`. Only controllers use `first_user`.
-pub fn server(plan: &Plan, id: usize, first_user: Option<&str>) -> String {
+/// A node's `server.properties`. Only controllers use `initial_user`.
+pub fn server(plan: &Plan, id: usize, initial_user: Option<&str>) -> String {
     let (node, folder) = (plan.node(id), plan.install_dir.join(node_folder(id)));
     let is_controller = id <= plan.controllers;
     let listeners = |host: &str| {
@@ -52,11 +52,11 @@ pub fn server(plan: &Plan, id: usize, first_user: Option<&str>) -> String {
     let (own, advertised) = (listeners(bound), listeners(node.advertised()));
     let [keystore, authority] = [NODE_KEYSTORE, AUTHORITY_CERTIFICATE].map(|name| escaped(&folder.join(name)));
     let (admin, mechanism) = (&plan.admin, MECHANISM.name());
-    let first_user = first_user.filter(|_| is_controller).map_or_else(String::new, |user| {
+    let initial_user = initial_user.filter(|_| is_controller).map_or_else(String::new, |user| {
         format!("# The administrator is created when the cluster forms.\ninitial.scram.users={user}\n")
     });
     format!(
-        "# Node {id} of a closed cluster. `raftsman secure` wrote this file and will not change it.
+        "# Node {id} of a secured cluster. `raftsman secure` wrote this file and will not change it.
 node.id={id}
 process.roles={roles}
 controller.quorum.voters={voters}
@@ -71,7 +71,7 @@ listener.security.protocol.map=CLIENTS:SASL_SSL,NODES:SSL,CONTROLLER:SSL
 inter.broker.listener.name=NODES
 controller.listener.names=CONTROLLER
 
-# Everything is encrypted, and nodes know each other by their certificates.
+# These listeners use TLS, and nodes authenticate each other with mTLS.
 ssl.keystore.type=PEM
 ssl.keystore.location={keystore}
 ssl.truststore.type=PEM
@@ -82,10 +82,10 @@ listener.name.console.ssl.keystore.location={keystore}
 listener.name.registry.ssl.keystore.location={keystore}
 listener.name.proxy.ssl.keystore.location={keystore}
 
-# Clients log in with a name and a password.
+# Clients authenticate with SASL/SCRAM.
 sasl.enabled.mechanisms={mechanism}
-{first_user}
-# Everybody else may do only what an ACL allows.
+{initial_user}
+# ACLs apply to all principals except the super users.
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:{admin};User:CN={NODE_NAME}
 "

@@ -25,23 +25,25 @@ impl Report<'_> {
         let [java, librdkafka] = [JAVA_CLIENT, LIBRDKAFKA_CLIENT].map(|name| self.dir.join(name));
         let connection = format!("--bootstrap-server {servers} --command-config {}", java.display());
         let files = [
-            (AUTHORITY_KEY, "the authority's key, for --add and --renew; keep it off the nodes".to_owned()),
-            (AUTHORITY_CERTIFICATE, "its certificate, which every client needs".to_owned()),
+            (AUTHORITY_KEY, "the CA's private key, for --add and --renew; keep it off the nodes".to_owned()),
+            (AUTHORITY_CERTIFICATE, "the CA certificate, which every client needs".to_owned()),
             (JAVA_CLIENT, format!("the administrator {admin}, for Kafka's tools and Java's clients")),
             (LIBRDKAFKA_CLIENT, "the same for kcat and other clients on librdkafka".to_owned()),
             (PASSWORD, "the administrator's password, also for the console".to_owned()),
             (PLAN, "the list of nodes, for later runs of this command".to_owned()),
         ];
         format!(
-            "Wrote the files of a closed cluster into {dir}. Only you can read those with secrets.\n\n{}{}\n\
+            "Wrote the files of a secured cluster into {dir}. Only you can read those with secrets.\n\n\
+             {}{}\n\
              Then use it as the administrator:\n  \
              {program} health {connection}\n  \
              kcat -F {} -L\n\n\
-             Let an application in:\n  \
+             Create a user and ACLs for an application:\n  \
              {program} kafka-configs {connection} \\\n    \
              --alter --entity-type users --entity-name app --add-config 'SCRAM-SHA-512=[password=CHOOSE-ONE]'\n  \
              {program} kafka-acls {connection} \\\n    \
-             --add --allow-principal User:app --producer --consumer --topic orders --group app\n\n{}",
+             --add --allow-principal User:app --producer --consumer --topic orders --group app\n\n\
+             {}",
             files.iter().map(|(name, what)| row(name, what)).collect::<String>(),
             self.nodes(1..=plan.nodes.len()),
             librdkafka.display(),
@@ -51,8 +53,10 @@ impl Report<'_> {
 
     pub fn added(&self, ids: RangeInclusive<usize>) -> String {
         format!(
-            "Wrote into {}, with the same authority:\n\n{}\nThe other nodes and the clients need no change. \
-             `{} balance --execute` moves replicas to a new broker.\n{}",
+            "Wrote into {}, with the same CA:\n\n\
+             {}\n\
+             The other nodes and the clients need no change. `{} balance --execute` moves replicas to a new broker.\n\
+             {}",
             self.dir.display(),
             self.nodes(ids),
             self.program,
@@ -67,8 +71,10 @@ impl Report<'_> {
             format!("  {} goes to {} on {}\n", from.display(), to.display(), self.plan.node(*id).advertised())
         };
         format!(
-            "Replaced keys and certificates, with the same authority:\n{}\nA running node takes the new file by itself. \
-             Clients need no change.\n{}",
+            "Replaced keys and certificates, with the same CA:\n\
+             {}\n\
+             A running node reloads the file automatically. Clients need no change.\n\
+             {}",
             ids.iter().map(line).collect::<String>(),
             self.expiry_note()
         )
@@ -89,8 +95,9 @@ impl Report<'_> {
             "Start it:".to_owned()
         } else {
             format!(
-                "Copy each node's folder into {} on its machine, for the user that runs the node.\nClients need port \
-                 {} there, and nodes {} and {}. The data goes to log.dirs in its {SERVER_PROPERTIES}. Start each:",
+                "Copy each node's directory into {} on its machine, for the user that runs the node.\n\
+                 Clients need port {} there, and nodes {} and {}. The data goes to log.dirs in its \
+                 {SERVER_PROPERTIES}. Start each:",
                 plan.install_dir.display(),
                 plan.port,
                 plan.port + 1,

@@ -70,7 +70,7 @@ fn nothing_is_overwritten() {
         ("--add a", "a is node 1 already"),
         ("--add b:9092", "without a port"),
         ("--add b..c", "neither a host name nor an address"),
-        ("--renew b", "b is no node here"),
+        ("--renew b", "b is not a node of this cluster"),
         ("--renew a+b", "add +b to its line"),
     ] {
         let error = secure(dir, words).unwrap_err();

@@ -1,5 +1,5 @@
-//! Administrative calls on [`Client`], one file per subject. What they share is here: repeating a
-//! call, and finding the broker that has to be asked.
+//! Administrative calls on [`Client`], one file per subject. What they share is here: retries, and
+//! routing to the right broker.
 
 mod acls;
 mod cluster;
@@ -233,7 +233,7 @@ impl Client {
     }
 
     fn silent(&self, api: &'static str) -> ClientError {
-        ClientError::Connection { address: "the broker".to_owned(), cause: format!("its answer to {api} is empty") }
+        ClientError::Connection { address: "the broker".to_owned(), cause: format!("its {api} response is empty") }
     }
 }
 

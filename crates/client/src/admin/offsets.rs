@@ -91,7 +91,8 @@ impl Client {
         partitions: impl IntoIterator<Item = TopicPartition>,
         patience: Duration,
     ) -> BTreeMap<TopicPartition, ClientError> {
-        let silent = ClientError::TimedOut { ms: patience.as_millis(), what: "the leader does not answer".to_owned() };
+        let silent =
+            ClientError::TimedOut { ms: patience.as_millis(), what: "the leader is not responding".to_owned() };
         let mut unserved: BTreeMap<_, _> = partitions.into_iter().map(|at| (at, silent.clone())).collect();
         let asking = async {
             while !unserved.is_empty() {

@@ -1,4 +1,4 @@
-//! What the logs of partitions remember of producers (KIP-664).
+//! Producer state of partitions (KIP-664).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Partitions whose replicas are being moved (KIP-455).
+//! Partition reassignments (KIP-455).
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_partition_reassignments::{

@@ -1,4 +1,4 @@
-//! Transactions: listed, described, and ended by hand (KIP-664).
+//! Lists, describes and aborts transactions (KIP-664).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! A consumer with manual assignment. Its task keeps a fetch request under way to each leader of an
+//! A consumer with manual assignment. Its task keeps a fetch request in flight to each leader of an
 //! assigned partition, and passes on the records through a bounded channel.
 
 mod fetcher;

@@ -1,4 +1,4 @@
-//! Reads the records in answers to Fetch.
+//! Decodes the records in Fetch responses.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;

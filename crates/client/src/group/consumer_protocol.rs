@@ -1,5 +1,5 @@
-//! Membership with `group.protocol=consumer` (KIP-848): heartbeats carry the subscription, and their
-//! answers the assignment.
+//! Membership with `group.protocol=consumer` (KIP-848): heartbeats carry the subscription, and
+//! their responses the assignment.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

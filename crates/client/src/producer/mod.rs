@@ -1,5 +1,5 @@
 //! An idempotent producer (KIP-98). Each partition has its own task, which keeps one batch in
-//! flight and repeats it with the same producer id and sequence until the current leader
+//! flight and retries it with the same producer id and sequence until the current leader
 //! acknowledges it. So a partition's records stay in order and are written once, whichever broker
 //! dies.
 
@@ -103,7 +103,7 @@ impl Producer {
             }
         };
         if !(0..partitions).contains(&partition) {
-            let message = format!("topic {topic} has {partitions} partitions, so none with number {partition}");
+            let message = format!("topic {topic} has {partitions} partitions, so partition {partition} does not exist");
             return Err(ClientError::Server { code: raftsman_types::ErrorCode::UnknownTopicOrPartition, message });
         }
         Ok(partition)

@@ -1,4 +1,4 @@
-//! How a member handles the answers of brokers.
+//! Handles broker responses for a share consumer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

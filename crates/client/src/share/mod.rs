@@ -164,7 +164,7 @@ impl ShareConsumer {
             None => {
                 let lost = ClientError::Connection {
                     address: format!("broker {}", holder.broker),
-                    cause: "the session in which the record was acquired is over".to_owned(),
+                    cause: "the share session that acquired the record has ended".to_owned(),
                 };
                 self.settle(holder.at, offset, acknowledgement, Some(lost));
             }
@@ -203,8 +203,10 @@ impl ShareConsumer {
         }
         self.finish_requests(deadline).await;
         for broker in self.sessions.keys().copied().collect::<Vec<_>>() {
-            let unanswered =
-                ClientError::Connection { address: format!("broker {broker}"), cause: "no answer in time".to_owned() };
+            let unanswered = ClientError::Connection {
+                address: format!("broker {broker}"),
+                cause: "no response in time".to_owned(),
+            };
             self.lose_session(broker, &unanswered);
         }
         self.settled

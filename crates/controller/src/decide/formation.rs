@@ -23,7 +23,7 @@ pub fn form_cluster(
     controllers: &Controllers,
 ) -> Vec<MetadataRecord> {
     let has_authorizer = settings.file.get(node::AUTHORIZER_CLASS_NAME.name()).is_some_and(|class| !class.is_empty());
-    let is_closed = has_authorizer || !settings.first_users.is_empty();
+    let is_closed = has_authorizer || !settings.initial_users.is_empty();
     let mut records = vec![MetadataRecord::FormCluster { cluster_id: cluster_id.clone() }];
     for &(name, level) in features::FINALIZED_AT_FORMATION {
         if name != features::RAFTSMAN_METADATA_VERSION
@@ -35,7 +35,7 @@ pub fn form_cluster(
     }
     let formed = MetadataImage::from_snapshot(0, records.clone());
     records.extend(controllers.registrations(&formed));
-    records.extend(MetadataRecord::of_users(&settings.first_users));
+    records.extend(MetadataRecord::of_users(&settings.initial_users));
     if let Some(min_insync_replicas) = settings.min_insync_replicas {
         records.push(MetadataRecord::SetConfig {
             resource: ConfigResource::cluster(),

@@ -1,11 +1,11 @@
 //! The values of `--add-scram` and `initial.scram.users`.
 
-use raftsman_sasl::FirstUser;
+use raftsman_sasl::InitialUser;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 pub(super) fn run(data: &[u8]) {
-    let parse = |text: &str| FirstUser::parse_all(text, &mut StdRng::seed_from_u64(0));
+    let parse = |text: &str| InitialUser::parse_all(text, &mut StdRng::seed_from_u64(0));
     // Each password takes milliseconds to hash.
     let text = String::from_utf8_lossy(&data[..data.len().min(512)]);
     for user in parse(&text).unwrap_or_default() {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raftsman_sasl::{
-    AccessToken, ClientLogin, Extensions, KeySet, Mechanism, ScramUsers, ServerLogin, ServerStep, Surroundings,
+    AccessToken, AuthContext, ClientLogin, Extensions, KeySet, Mechanism, ScramUsers, ServerLogin, ServerStep,
     TokenRules, Trust, UnsecuredClaims, Verifier,
 };
 use raftsman_types::WallTime;
@@ -25,9 +25,10 @@ pub(super) fn run(data: &[u8]) {
         let needs_keys = matches!(trust, Trust::Signed { .. });
         let rules = TokenRules { trust, subject_claim: "sub".to_owned(), clock_skew: Duration::from_secs(30) };
         let verifier = Verifier { plain: BTreeMap::new(), scram: ScramUsers::new(None, [0; 32]), tokens: Some(rules) };
-        let around = Surroundings { credentials: None, keys: &keys, now: NOW };
+        let context = AuthContext { credentials: None, keys: &keys, now: NOW };
         let login = ServerLogin::new(Mechanism::OauthBearer);
-        if let ServerStep::Accepted(_, identity) = login.step(message, &verifier, around, &mut StdRng::seed_from_u64(1))
+        if let ServerStep::Accepted(_, identity) =
+            login.step(message, &verifier, context, &mut StdRng::seed_from_u64(1))
         {
             assert!(identity.expires > Some(NOW) && !identity.name.is_empty(), "a token names a user and ends");
             assert!(!needs_keys || keys != KeySet::default(), "no token is signed by no key");

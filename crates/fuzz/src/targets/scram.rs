@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_sasl::{
-    ClientLogin, KeySet, Mechanism, ScramAccount, ScramUsers, ServerLogin, ServerStep, Surroundings, Verifier,
+    AuthContext, ClientLogin, KeySet, Mechanism, ScramAccount, ScramUsers, ServerLogin, ServerStep, Verifier,
 };
 use raftsman_types::{ScramMechanism, WallTime};
 use rand::SeedableRng;
@@ -19,8 +19,8 @@ fn client() -> (ClientLogin, Vec<u8>) {
 
 fn server_step(login: ServerLogin, message: &[u8]) -> ServerStep {
     let verifier = Verifier { plain: BTreeMap::new(), scram: ScramUsers::new(None, [0; 32]), tokens: None };
-    let around = Surroundings { credentials: None, keys: &KeySet::default(), now: WallTime(0) };
-    login.step(message, &verifier, around, &mut StdRng::seed_from_u64(2))
+    let context = AuthContext { credentials: None, keys: &KeySet::default(), now: WallTime(0) };
+    login.step(message, &verifier, context, &mut StdRng::seed_from_u64(2))
 }
 
 fn server() -> ServerLogin {

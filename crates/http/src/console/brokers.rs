@@ -12,23 +12,23 @@ use super::answer::{Answer, Failure, Json};
 use super::disks::Disks;
 use super::query::Query;
 use super::topics::describe_settings;
-use super::visitor::Visitor;
+use super::user::ConsoleUser;
 
 /// The most moving partitions that are listed.
 const MOVES: usize = 200;
 
 /// The log directories of all brokers that answer.
-pub(crate) async fn disks(visitor: Visitor) -> Answer {
-    let disks = visitor.disks().await;
-    let directory = |description| directory(description, &visitor);
+pub(crate) async fn disks(user: ConsoleUser) -> Answer {
+    let disks = user.disks().await;
+    let directory = |description| directory(description, &user);
     let brokers = disks.brokers.iter().map(|(id, directories)| {
         json!({ "broker": id, "directories": directories.iter().map(directory).collect::<Vec<_>>() })
     });
-    Ok(Json(json!({ "brokers": brokers.collect::<Vec<_>>(), "isHidden": !visitor.may_describe(Resource::Cluster) })))
+    Ok(Json(json!({ "brokers": brokers.collect::<Vec<_>>(), "isHidden": !user.may_describe(Resource::Cluster) })))
 }
 
-fn directory(directory: &LogDirDescription, visitor: &Visitor) -> Value {
-    let visible = directory.replicas.iter().filter(|(at, _)| visitor.may_describe(Resource::Topic(&at.topic)));
+fn directory(directory: &LogDirDescription, user: &ConsoleUser) -> Value {
+    let visible = directory.replicas.iter().filter(|(at, _)| user.may_describe(Resource::Topic(&at.topic)));
     let sizes: Vec<i64> = visible.map(|(_, replica)| replica.size_bytes).collect();
     json!({
         "path": directory.path,
@@ -41,18 +41,18 @@ fn directory(directory: &LogDirDescription, visitor: &Visitor) -> Value {
 }
 
 /// The settings of a broker.
-pub(crate) async fn settings(visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn settings(user: ConsoleUser, query: Query) -> Answer {
     let id: i32 = query.number("id")?.ok_or_else(|| Failure::bad_request("the parameter id is missing"))?;
     let resource = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
-    let entries = visitor.client.describe_configs(&resource).await?;
+    let entries = user.client.describe_configs(&resource).await?;
     Ok(Json(describe_settings(&entries, ConfigKey::of_node, |entry| entry.source != ConfigSource::DEFAULT)))
 }
 
 /// The partitions whose replicas are being moved, and how far each new replica is.
-pub(crate) async fn moves(visitor: Visitor) -> Answer {
-    let disks = visitor.disks().await;
+pub(crate) async fn moves(user: ConsoleUser) -> Answer {
+    let disks = user.disks().await;
     // As for ListPartitionReassignments, the user has to be allowed to describe the cluster.
-    let image = if visitor.may_describe(Resource::Cluster) { visitor.image() } else { Arc::default() };
+    let image = if user.may_describe(Resource::Cluster) { user.image() } else { Arc::default() };
     let mut moves = Vec::new();
     for topic in image.topics.values() {
         let moving = topic.partitions.iter().filter(|(_, p)| p.is_moving());

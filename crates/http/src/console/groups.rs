@@ -14,7 +14,7 @@ use super::Shared;
 use super::answer::{Answer, Failure, Json};
 use super::group::{Group, Kind, ask};
 use super::query::Query;
-use super::visitor::Visitor;
+use super::user::ConsoleUser;
 
 /// Groups in one answer. The page asks to type a part of the name if there are more.
 const GROUPS: usize = 500;
@@ -24,16 +24,16 @@ const AT_ONCE: usize = 16;
 type Offsets = ByPartition<Option<ListedOffset>>;
 
 /// The groups whose names contain `find`, by name.
-pub(crate) async fn groups(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
     let topic = query.get("topic");
-    let mut listed = visitor.client.list_groups(&[], &[]).await?;
+    let mut listed = user.client.list_groups(&[], &[]).await?;
     listed.retain(|group| group.group_id.to_lowercase().contains(&find));
-    listed.retain(|group| visitor.may_describe(Resource::Group(&group.group_id)));
+    listed.retain(|group| user.may_describe(Resource::Group(&group.group_id)));
     let found = listed.len();
     listed.truncate(GROUPS);
-    let mut details = ask_all(&visitor.client, &listed).await;
-    details.values_mut().for_each(|group| hide_topics(group, &visitor));
+    let mut details = ask_all(&user.client, &listed).await;
+    details.values_mut().for_each(|group| hide_topics(group, &user));
     if let Some(topic) = topic {
         details.retain(|_, group| reads(topic, group));
         listed.retain(|group| details.contains_key(&group.group_id));
@@ -66,9 +66,9 @@ async fn consumer_lag<'a>(
 }
 
 /// Brokers pass on the assignments of a classic group without looking into them.
-fn hide_topics(group: &mut Group, visitor: &Visitor) {
+fn hide_topics(group: &mut Group, user: &ConsoleUser) {
     for member in &mut group.described.members {
-        member.assignment.retain(|at| visitor.may_describe(Resource::Topic(&at.topic)));
+        member.assignment.retain(|at| user.may_describe(Resource::Topic(&at.topic)));
     }
 }
 
@@ -134,18 +134,18 @@ fn end(offsets: &Offsets, at: &TopicPartition) -> Option<i64> {
 }
 
 /// One group with its members and partitions.
-pub(crate) async fn group(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
     let name = query.need("name")?;
-    let kind = Kind::look_up(&visitor.client, name).await?;
-    let mut group = ask(visitor.client.clone(), name.to_owned(), kind).await?;
-    hide_topics(&mut group, &visitor);
+    let kind = Kind::look_up(&user.client, name).await?;
+    let mut group = ask(user.client.clone(), name.to_owned(), kind).await?;
+    hide_topics(&mut group, &user);
     if group.described.state == "Dead" && group.committed.is_empty() {
         let message = format!("there is no group {name:?}; it may have been deleted, or its offsets expired");
         return Err(Failure::not_found(message));
     }
     let all: BTreeSet<TopicPartition> = read_by(&group).cloned().collect();
     let (ends, lag) = tokio::join!(
-        visitor.client.list_offsets(all.iter().cloned(), OffsetAt::Latest),
+        user.client.list_offsets(all.iter().cloned(), OffsetAt::Latest),
         consumer_lag(&console, group.committed.iter()),
     );
     let lag = group.committed.keys().zip(lag).filter_map(|(at, lag)| Some((at, lag?))).collect();

@@ -25,7 +25,7 @@ pub(crate) mod records;
 pub(crate) mod sample;
 pub(crate) mod schemas;
 pub(crate) mod topics;
-mod visitor;
+mod user;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,7 +47,7 @@ use disks::DiskCache;
 use feed::Feed;
 use guard::Guard;
 use login::Logins;
-use visitor::Clients;
+use user::Clients;
 
 use crate::passwords::Passwords;
 
@@ -62,7 +62,7 @@ pub struct ConsoleOptions {
     pub bootstrap: String,
     pub security: Security,
     pub may_write: bool,
-    /// Whether visitors need a certificate, or the password of a user of this broker's listeners.
+    /// Whether users need a certificate, or the password of a user of this broker's listeners.
     pub needs_login: bool,
     /// Names under which browsers may open the console, besides those of this machine.
     pub host_names: Vec<String>,
@@ -75,7 +75,7 @@ pub(crate) struct Parts {
     node_id: BrokerId,
     pub(crate) metadata: MetadataCache,
     authorizer: Authorizer,
-    /// `None` if visitors need no login.
+    /// `None` if users need no login.
     pub(crate) logins: Option<Logins>,
     replicas: ReplicaManager,
     broker_status: Arc<BrokerStatus>,

@@ -14,7 +14,7 @@ use super::Shared;
 use super::answer::{Answer, Failure, Json};
 use super::schemas::{Schemas, WithSchema};
 use super::topics;
-use super::visitor::Visitor;
+use super::user::ConsoleUser;
 
 /// A record larger than this is written with another tool.
 const BODY_BYTES: usize = 8 << 20;
@@ -51,19 +51,18 @@ async fn bytes(payload: Option<Payload>, schemas: Schemas<'_>) -> Result<Option<
     })
 }
 
-pub(crate) async fn produce(State(console): State<Shared>, visitor: Visitor, body: Body) -> Answer {
+pub(crate) async fn produce(State(console): State<Shared>, user: ConsoleUser, body: Body) -> Answer {
     let too_large = |_| Failure::bad_request(format!("the record is incomplete or exceeds {BODY_BYTES} bytes"));
     let body = to_bytes(body, BODY_BYTES).await.map_err(too_large)?;
     let written: Written =
         serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("not a record: {error}")))?;
     // The right comes first, so that a refused user does not learn whether the topic exists.
-    console.authorize(&visitor.caller, Operation::Write, Resource::Topic(written.topic.trim()))?;
+    console.authorize(&user.caller, Operation::Write, Resource::Topic(written.topic.trim()))?;
     topics::find(&console.metadata.load(), written.topic.trim())?;
-    let record = record(written, Schemas::of(&console, &visitor)).await?;
+    let record = record(written, Schemas::of(&console, &user)).await?;
     // A producer for each record costs a few requests, and no memory in between.
-    let options =
-        ProducerOptions { delivery_timeout: visitor.client.options().api_timeout, ..ProducerOptions::default() };
-    let producer = Producer::new(visitor.client, options);
+    let options = ProducerOptions { delivery_timeout: user.client.options().api_timeout, ..ProducerOptions::default() };
+    let producer = Producer::new(user.client, options);
     let acked = producer.send(record).await?.await?;
     Ok(Json(json!({ "partition": acked.partition, "offset": acked.offset })))
 }

@@ -12,7 +12,7 @@ use super::answer::{Answer, Failure, Json};
 use super::cluster::PartitionHealth;
 use super::disks::Disks;
 use super::query::Query;
-use super::visitor::Visitor;
+use super::user::ConsoleUser;
 
 /// Topics in one answer. The page asks to type a part of the name if there are more.
 const TOPICS: usize = 2_000;
@@ -20,10 +20,10 @@ const TOPICS: usize = 2_000;
 const PARTITIONS: usize = 2_000;
 
 /// The topics whose names contain `find`, by name.
-pub(crate) async fn topics(visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn topics(user: ConsoleUser, query: Query) -> Answer {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
-    let disks = visitor.disks().await;
-    let image = visitor.image();
+    let disks = user.disks().await;
+    let image = user.image();
     let names = image.topic_ids.iter().filter(|(name, _)| name.to_lowercase().contains(&find));
     let found: Vec<&TopicImage> = names.filter_map(|(_, id)| image.topic(*id).map(|topic| &**topic)).collect();
     let shown: Vec<Value> = found.iter().take(TOPICS).map(|topic| summary(&image, topic, &disks)).collect();
@@ -66,7 +66,7 @@ fn remote_log<'a>(image: &'a MetadataImage, topic: &TopicImage, partition: i32) 
 }
 
 /// One topic with its partitions.
-pub(crate) async fn topic(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn topic(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
     let image = console.metadata.load();
     let topic = find(&image, query.need("name")?)?;
     let led = topic.partitions.iter().filter(|(_, partition)| partition.leader.is_some());
@@ -74,10 +74,10 @@ pub(crate) async fn topic(State(console): State<Shared>, visitor: Visitor, query
     let is_tiered = |index| remote_log(&image, topic, index).is_some_and(|log| log.usage == RemoteLogUse::Tiered);
     let tiered: Vec<TopicPartition> = asked.iter().filter(|at| is_tiered(at.partition)).cloned().collect();
     let (first, first_local, last, disks) = tokio::join!(
-        visitor.client.list_offsets(asked.clone(), OffsetAt::Earliest),
-        visitor.client.list_offsets(tiered, OffsetAt::EarliestLocal),
-        visitor.client.list_offsets(asked, OffsetAt::Latest),
-        visitor.disks(),
+        user.client.list_offsets(asked.clone(), OffsetAt::Earliest),
+        user.client.list_offsets(tiered, OffsetAt::EarliestLocal),
+        user.client.list_offsets(asked, OffsetAt::Latest),
+        user.disks(),
     );
     let offset = |offsets: &ByPartition<Option<ListedOffset>>, at: &TopicPartition| {
         offsets.get(at).and_then(|found| found.as_ref().ok()).and_then(|found| *found).map(|found| found.offset)
@@ -117,10 +117,10 @@ pub(super) fn find<'a>(image: &'a MetadataImage, name: &str) -> Result<&'a Topic
 }
 
 /// The settings of a topic.
-pub(crate) async fn settings(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn settings(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
     let name = query.need("name")?;
     find(&console.metadata.load(), name)?;
-    let entries = visitor.client.describe_topic_configs(&[name]).await?;
+    let entries = user.client.describe_topic_configs(&[name]).await?;
     let own = |entry: &ConfigEntry| entry.source == ConfigSource::TOPIC;
     Ok(Json(describe_settings(entries.first().map_or(&[], Vec::as_slice), TopicConfig::key, own)))
 }

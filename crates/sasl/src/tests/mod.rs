@@ -8,7 +8,7 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 use crate::{
-    ClientLogin, Identity, KeySet, Mechanism, Refusal, ScramUsers, ServerLogin, ServerStep, Surroundings, Verifier,
+    AuthContext, ClientLogin, Identity, KeySet, Mechanism, Refusal, ScramUsers, ServerLogin, ServerStep, Verifier,
 };
 
 const NOW: WallTime = WallTime(1_800_000_000_000);
@@ -26,11 +26,11 @@ fn converse(
     mechanism: Mechanism,
     (mut client, mut message): (ClientLogin, Vec<u8>),
     verifier: &Verifier,
-    around: Surroundings<'_>,
+    context: AuthContext<'_>,
 ) -> Result<Identity, Refusal> {
     let mut server = ServerLogin::new(mechanism);
     loop {
-        match server.step(&message, verifier, around, &mut random(1)) {
+        match server.step(&message, verifier, context, &mut random(1)) {
             ServerStep::Challenge(answer, next) => {
                 (client, message) = client.step(&answer).unwrap().unwrap();
                 server = next;
@@ -47,8 +47,8 @@ fn converse(
 #[test]
 fn plain_takes_only_the_right_password_and_does_not_tell_who_exists() {
     let log_in = |message: &str| {
-        let around = Surroundings { credentials: None, keys: &KeySet::default(), now: NOW };
-        converse(Mechanism::Plain, (ClientLogin::plain("", "").0, message.into()), &verifier(), around)
+        let context = AuthContext { credentials: None, keys: &KeySet::default(), now: NOW };
+        converse(Mechanism::Plain, (ClientLogin::plain("", "").0, message.into()), &verifier(), context)
     };
     assert_eq!(ClientLogin::plain("ann", "secret").1, b"\0ann\0secret");
     assert_eq!(log_in("\0ann\0secret"), Ok(Identity::user("ann")));

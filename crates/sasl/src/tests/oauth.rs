@@ -27,8 +27,8 @@ fn signed() -> TokenRules {
 fn log_in(rules: TokenRules, keys: &KeySet, token: &str) -> Result<Identity, Refusal> {
     let verifier = Verifier { tokens: Some(rules), ..verifier() };
     let extensions = Extensions::new([("traceId", "1")].into_iter()).unwrap();
-    let around = Surroundings { credentials: None, keys, now: NOW };
-    converse(Mechanism::OauthBearer, ClientLogin::bearer(token, &extensions), &verifier, around)
+    let context = AuthContext { credentials: None, keys, now: NOW };
+    converse(Mechanism::OauthBearer, ClientLogin::bearer(token, &extensions), &verifier, context)
 }
 
 fn key_pair() -> Ed25519KeyPair {

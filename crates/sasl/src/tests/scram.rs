@@ -42,8 +42,8 @@ const METADATA: Option<&dyn Credentials> = Some(&Metadata);
 
 fn log_in(account: ScramAccount, credentials: Option<&dyn Credentials>) -> Result<Identity, Refusal> {
     let mechanism = Mechanism::Scram(account.mechanism);
-    let around = Surroundings { credentials, keys: &KeySet::default(), now: NOW };
-    converse(mechanism, ClientLogin::scram(Arc::new(account), &mut random(2)), &verifier(), around)
+    let context = AuthContext { credentials, keys: &KeySet::default(), now: NOW };
+    converse(mechanism, ClientLogin::scram(Arc::new(account), &mut random(2)), &verifier(), context)
 }
 
 fn first_sent() -> (FirstSent, Vec<u8>) {

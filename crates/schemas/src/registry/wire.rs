@@ -4,6 +4,8 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
+use raftsman_types::SubjectNameStrategy;
+
 use super::{Guid, Registry, Subject, Version};
 use crate::{InvalidSchema, Schema};
 
@@ -91,36 +93,20 @@ pub fn frame(id: i32, payload: &[u8]) -> Vec<u8> {
     [&[0][..], &id.to_be_bytes(), payload].concat()
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Strategy {
-    /// `orders-value`
-    #[default]
-    TopicName,
-    /// `shop.Order`
-    RecordName,
-    /// `orders-shop.Order`
-    TopicRecordName,
-}
-
-impl Strategy {
-    /// Takes the name of Confluent's class, with or without its package.
-    pub fn from_name(name: &str) -> Option<Self> {
-        let name = name.trim();
-        match name.strip_prefix("io.confluent.kafka.serializers.subject.").unwrap_or(name) {
-            "TopicNameStrategy" => Some(Self::TopicName),
-            "RecordNameStrategy" => Some(Self::RecordName),
-            "TopicRecordNameStrategy" => Some(Self::TopicRecordName),
-            _ => None,
-        }
-    }
-
-    /// `record_name` is called only by the strategies that need it. `None`: it returned none.
-    pub fn subject(self, topic: &str, part: Part, record_name: impl FnOnce() -> Option<String>) -> Option<Subject> {
-        Some(Subject::new(&match (self, part) {
-            (Self::TopicName, Part::Key) => format!("{topic}-key"),
-            (Self::TopicName, Part::Value) => format!("{topic}-value"),
-            (Self::RecordName, _) => record_name()?,
-            (Self::TopicRecordName, _) => format!("{topic}-{}", record_name()?),
+impl Subject {
+    /// The subject of a record's key or value, or `None` if the strategy needs a record name and
+    /// there is none. `record_name` is called only if it is needed.
+    pub fn of_record(
+        strategy: SubjectNameStrategy,
+        topic: &str,
+        part: Part,
+        record_name: impl FnOnce() -> Option<String>,
+    ) -> Option<Subject> {
+        Some(Subject::new(&match (strategy, part) {
+            (SubjectNameStrategy::TopicName, Part::Key) => format!("{topic}-key"),
+            (SubjectNameStrategy::TopicName, Part::Value) => format!("{topic}-value"),
+            (SubjectNameStrategy::RecordName, _) => record_name()?,
+            (SubjectNameStrategy::TopicRecordName, _) => format!("{topic}-{}", record_name()?),
         }))
     }
 }

@@ -1,8 +1,9 @@
 //! The settings of topics, ordered by name. A row ends with the broker settings that the topic
 //! setting falls back to, in order of precedence. The last of them has the default.
 
+use raftsman_types::SubjectNameStrategy;
+
 use super::*;
-use crate::value::SubjectNameStrategy;
 
 const HOUR_MS: i64 = 3_600_000;
 const STRATEGY: ConfigKind = one_of(&[

@@ -10,7 +10,7 @@ use std::str::FromStr;
 pub use cordoned::CordonedLogDirs;
 pub use share_begin::ShareBegin;
 pub use throttle::ThrottledReplicas;
-pub use words::{CleanupPolicy, Durability, SubjectNameStrategy, TimestampType};
+pub use words::{CleanupPolicy, Durability, TimestampType};
 
 use crate::syntax::elements;
 

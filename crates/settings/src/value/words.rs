@@ -1,5 +1,7 @@
 //! Enumerated setting values.
 
+use raftsman_types::SubjectNameStrategy;
+
 use super::{Shape, Value};
 use crate::syntax::elements;
 
@@ -32,28 +34,11 @@ pub enum Durability {
     Flushed,
 }
 
-/// Under which subject of the schema registry a record's schema has to be registered.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SubjectNameStrategy {
-    /// `orders-value`
-    #[default]
-    TopicName,
-    /// `shop.Order`
-    RecordName,
-    /// `orders-shop.Order`
-    TopicRecordName,
-}
-
 impl Value for SubjectNameStrategy {
     const SHAPE: Shape = Shape::Text;
 
     fn from_text(text: &str) -> Option<SubjectNameStrategy> {
-        match text.strip_prefix("io.confluent.kafka.serializers.subject.").unwrap_or(text) {
-            "TopicNameStrategy" => Some(SubjectNameStrategy::TopicName),
-            "RecordNameStrategy" => Some(SubjectNameStrategy::RecordName),
-            "TopicRecordNameStrategy" => Some(SubjectNameStrategy::TopicRecordName),
-            _ => None,
-        }
+        SubjectNameStrategy::from_name(text)
     }
 }
 

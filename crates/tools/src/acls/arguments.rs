@@ -17,13 +17,13 @@ pub struct AclsArguments {
     /// Add ACLs.
     #[arg(long)]
     add: bool,
-    /// Remove ACLs: all of the resources, unless principals are named.
+    /// Remove ACLs. Without a principal, removes all ACLs of the given resources.
     #[arg(long)]
     remove: bool,
     /// Print the ACLs of the named resources, or all.
     #[arg(long)]
     list: bool,
-    /// A topic, or '*' for all. This and the other flags with names can be repeated.
+    /// A topic, or '*' for all. Resource and principal flags may be repeated.
     #[arg(long)]
     topic: Vec<String>,
     /// A group, or '*' for all.
@@ -41,39 +41,40 @@ pub struct AclsArguments {
     /// A user as the resource of CreateTokens and DescribeTokens, as in User:alice.
     #[arg(long, value_name = "PRINCIPAL")]
     user_principal: Vec<String>,
-    /// literal or prefixed. To list or remove also any, or match for all ACLs that apply to a name.
+    /// literal or prefixed. --list and --remove also accept any, and match (all ACLs that apply to
+    /// the name).
     #[arg(long, value_name = "TYPE", default_value = "literal", value_parser = pattern_type)]
     resource_pattern_type: i8,
     /// Read, Write, Create, Delete, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs,
     /// IdempotentWrite, CreateTokens, DescribeTokens, TwoPhaseCommit, or All, which is the default.
     #[arg(long, value_parser = operation, value_delimiter = ',')]
     operation: Vec<Operation>,
-    /// Who is allowed the operations, as in User:alice, or 'User:*' for everybody.
+    /// Principal to allow, such as User:alice, or 'User:*' for all.
     #[arg(long, value_name = "PRINCIPAL", value_parser = principal)]
     allow_principal: Vec<String>,
-    /// Who is denied the operations, whatever other ACLs allow.
+    /// Principal to deny. Deny ACLs take precedence over allow ACLs.
     #[arg(long, value_name = "PRINCIPAL", value_parser = principal)]
     deny_principal: Vec<String>,
-    /// The IP address or network from which --allow-principal counts. The default is '*', any.
+    /// The IP address or network to which --allow-principal applies. The default is '*', any.
     #[arg(long, value_name = "HOST")]
     allow_host: Vec<String>,
-    /// The IP address or network from which --deny-principal counts. The default is '*', any.
+    /// The IP address or network to which --deny-principal applies. The default is '*', any.
     #[arg(long, value_name = "HOST")]
     deny_host: Vec<String>,
     /// With --list: only the ACLs of this principal.
     #[arg(long, value_parser = principal)]
     principal: Vec<String>,
-    /// What a producer needs: Write, Describe and Create on the topics, Write and Describe on the
+    /// Producer permissions: Write, Describe and Create on the topics, Write and Describe on the
     /// transactional ids.
     #[arg(long)]
     producer: bool,
     /// With --producer: also IdempotentWrite on the cluster.
     #[arg(long)]
     idempotent: bool,
-    /// What a consumer needs: Read and Describe on the topics, Read on the groups.
+    /// Consumer permissions: Read and Describe on the topics, Read on the groups.
     #[arg(long)]
     consumer: bool,
-    /// Remove without asking.
+    /// Remove without confirmation.
     #[arg(long)]
     pub force: bool,
 }

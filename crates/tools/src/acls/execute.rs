@@ -121,7 +121,7 @@ pub(super) fn explained(failure: Failure) -> Failure {
             " (set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer on all nodes)"
         }
         Some(ErrorCode::ClusterAuthorizationFailed) => {
-            " (listing needs Describe on the cluster, changing needs Alter; log in with --command-config)"
+            " (listing needs Describe on the cluster, changing needs Alter; authenticate with --command-config)"
         }
         _ => "",
     };

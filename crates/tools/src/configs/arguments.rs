@@ -22,15 +22,14 @@ pub struct ConfigsArguments {
     /// Change settings.
     #[arg(long)]
     pub alter: bool,
-    /// With --describe, show defaults and the server's own settings, too.
+    /// With --describe, include defaults and static broker settings.
     #[arg(long)]
     pub all: bool,
     /// topics, brokers, broker-loggers, groups, clients, users, ips or client-metrics; users and
-    /// clients go together.
+    /// clients can be combined.
     #[arg(long, value_name = "TYPE")]
     pub entity_type: Vec<String>,
-    /// The name, of a topic for one; --entity-default stands for all that have no settings of their
-    /// own.
+    /// Name of the entity, such as a topic. Use --entity-default for the default entity.
     #[arg(long, value_name = "NAME")]
     pub entity_name: Vec<String>,
     /// Settings: k1=v1,k2=[v2,v3]
@@ -39,10 +38,10 @@ pub struct ConfigsArguments {
     /// A properties file with settings.
     #[arg(long, value_name = "FILE")]
     pub add_config_file: Option<PathBuf>,
-    /// Settings to take back: k1,k2; may be repeated.
+    /// Settings to delete: k1,k2; may be repeated.
     #[arg(long, value_name = "K,...", value_delimiter = ',')]
     pub delete_config: Vec<String>,
-    /// A topic; as --entity-type topics --entity-name. The flags below are alike.
+    /// A topic; short for --entity-type topics --entity-name.
     #[arg(long, value_name = "TOPIC")]
     pub topic: Option<String>,
     /// A broker.
@@ -60,25 +59,25 @@ pub struct ConfigsArguments {
     /// A user.
     #[arg(long, value_name = "USER")]
     pub user: Option<String>,
-    /// An address.
+    /// An IP address.
     #[arg(long, value_name = "IP")]
     pub ip: Option<String>,
-    /// A subscription to clients' metrics.
+    /// A client metrics subscription.
     #[arg(long, value_name = "NAME")]
     pub client_metrics: Option<String>,
-    /// All brokers.
+    /// The cluster-wide broker defaults.
     #[arg(long)]
     pub broker_defaults: bool,
-    /// All clients.
+    /// The defaults for all clients.
     #[arg(long)]
     pub client_defaults: bool,
-    /// All users.
+    /// The defaults for all users.
     #[arg(long)]
     pub user_defaults: bool,
-    /// All addresses.
+    /// The defaults for all IP addresses.
     #[arg(long)]
     pub ip_defaults: bool,
-    /// Accepted for Kafka's sake: nothing is asked back.
+    /// Ignored; accepted for compatibility with Kafka.
     #[arg(long, hide = true)]
     pub force: bool,
 }

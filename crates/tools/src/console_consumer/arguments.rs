@@ -14,25 +14,25 @@ pub struct ConsumerArguments {
     /// The topic.
     #[arg(long)]
     pub topic: Option<String>,
-    /// The topics whose names match.
+    /// Regular expression for the topics to consume.
     #[arg(long, value_name = "REGEX")]
     pub include: Option<String>,
-    /// The older name of --include.
+    /// Legacy alias for --include.
     #[arg(long, value_name = "REGEX", hide = true)]
     pub whitelist: Option<String>,
     /// One partition only.
     #[arg(long)]
     pub partition: Option<i32>,
-    /// Where to start in that partition: a number, earliest or latest.
+    /// Start offset in --partition: a number, earliest or latest.
     #[arg(long)]
     pub offset: Option<String>,
-    /// Start with the first record there is, where the group has not committed any.
+    /// Start at the earliest offset if the group has no committed offset.
     #[arg(long)]
     pub from_beginning: bool,
-    /// End after so many records.
+    /// Exit after this many records.
     #[arg(long, value_parser = limit, allow_negative_numbers = true)]
     pub max_messages: Option<u64>,
-    /// End when no record comes for so long.
+    /// Exit if no record arrives for this many milliseconds.
     #[arg(long, value_name = "MS", value_parser = limit, allow_negative_numbers = true)]
     pub timeout_ms: Option<u64>,
     /// Read as a member of this group.
@@ -47,13 +47,13 @@ pub struct ConsumerArguments {
     /// How records are printed.
     #[command(flatten)]
     pub output: OutputArguments,
-    /// Go on after a record that the formatter cannot print.
+    /// Skip records that the formatter cannot print.
     #[arg(long)]
     pub skip_message_on_error: bool,
-    /// Print a line when the consumer has ended.
+    /// Print a line when the consumer has shut down.
     #[arg(long, hide = true)]
     pub enable_systest_events: bool,
-    /// What Kafka 0.9 needed to read without ZooKeeper. There is no other way.
+    /// Ignored; accepted for compatibility with Kafka 0.9.
     #[arg(long, hide = true)]
     pub new_consumer: bool,
 }

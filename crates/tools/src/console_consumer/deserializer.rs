@@ -5,8 +5,8 @@ use crate::failure::Failure;
 use crate::kafka::{Properties, class_name};
 
 const KNOWN: &str = "Kafka's StringDeserializer, ByteArrayDeserializer, ByteBufferDeserializer, BytesDeserializer, \
-    ShortDeserializer, IntegerDeserializer, LongDeserializer, FloatDeserializer, DoubleDeserializer, \
-    BooleanDeserializer, UUIDDeserializer or VoidDeserializer; other classes of Java cannot be loaded";
+     ShortDeserializer, IntegerDeserializer, LongDeserializer, FloatDeserializer, DoubleDeserializer, \
+     BooleanDeserializer, UUIDDeserializer or VoidDeserializer; other Java classes cannot be loaded";
 
 /// How the bytes of a key, value or header are printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -42,11 +42,11 @@ impl Formatter {
             Some("ShareGroupStateMessageFormatter") => of(SHARE_GROUP_STATE, 0..=i16::MAX),
             Some(_) => {
                 return Err(Failure::Usage(format!(
-                    "--formatter {} is not possible: classes of Java cannot be loaded. There are Kafka's \
-                     DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter, \
-                     GroupMetadataMessageFormatter, TransactionLogMessageFormatter, ShareGroupMessageFormatter and \
-                     ShareGroupStateMessageFormatter, and Confluent's AvroMessageFormatter, ProtobufMessageFormatter \
-                     and JsonSchemaMessageFormatter",
+                    "--formatter {} is not supported: Java classes cannot be loaded. Available are Kafka's \
+                     DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, \
+                     OffsetsMessageFormatter, GroupMetadataMessageFormatter, TransactionLogMessageFormatter, \
+                     ShareGroupMessageFormatter and ShareGroupStateMessageFormatter, and Confluent's \
+                     AvroMessageFormatter, ProtobufMessageFormatter and JsonSchemaMessageFormatter",
                     class.unwrap_or_default()
                 )));
             }

@@ -132,7 +132,7 @@ impl Printer<'_> {
                 Ok(line) => bytes.extend(line),
                 Err(failure) if self.arguments.skip_message_on_error => complain!("WARN {failure}; skipping it"),
                 Err(failure) => {
-                    outcome = Err(Failure::Said(format!("{failure}; --skip-message-on-error goes on after it")));
+                    outcome = Err(Failure::Said(format!("{failure}; --skip-message-on-error skips such records")));
                     break;
                 }
             }

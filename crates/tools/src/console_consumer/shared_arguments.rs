@@ -14,13 +14,13 @@ pub fn limit(text: &str) -> Result<u64, std::num::ParseIntError> {
 /// Properties of a consumer, under today's and Kafka's older names.
 #[derive(Debug, Clone, Default, Args)]
 pub struct PropertyArguments {
-    /// The older name of --command-config.
+    /// Legacy alias for --command-config.
     #[arg(long = "consumer.config", alias = "consumer-config", value_name = "FILE", hide = true)]
     pub consumer_config: Option<PathBuf>,
-    /// A property of the consumer, over the file; may be repeated.
+    /// A property of the consumer, overriding --command-config; may be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
     pub command_property: Vec<(String, String)>,
-    /// The older name of --command-property.
+    /// Legacy alias for --command-property.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value, hide = true)]
     pub consumer_property: Vec<(String, String)>,
 }
@@ -43,16 +43,17 @@ impl PropertyArguments {
 /// How records are printed.
 #[derive(Debug, Clone, Default, Args)]
 pub struct OutputArguments {
-    /// A property of the output: print.timestamp, print.partition, print.offset, print.delivery, print.epoch,
-    /// print.headers, print.key, print.value (true or false), key.separator, line.separator,
-    /// headers.separator, null.literal, key.deserializer, value.deserializer, headers.deserializer; for
-    /// records with schemas also schema.registry.url, print.schema.ids and others; may be repeated.
+    /// A formatter property: print.timestamp, print.partition, print.offset, print.delivery,
+    /// print.epoch, print.headers, print.key, print.value (true or false), key.separator,
+    /// line.separator, headers.separator, null.literal, key.deserializer, value.deserializer,
+    /// headers.deserializer; for records with schemas also schema.registry.url, print.schema.ids
+    /// and others; may be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = raw_key_value)]
     pub formatter_property: Vec<(String, String)>,
-    /// The older name of --formatter-property.
+    /// Legacy alias for --formatter-property.
     #[arg(long, value_name = "KEY=VALUE", value_parser = raw_key_value, hide = true)]
     pub property: Vec<(String, String)>,
-    /// A file with properties of the output.
+    /// Formatter properties file.
     #[arg(long, value_name = "FILE")]
     pub formatter_config: Option<PathBuf>,
     /// One of Kafka's formatters, such as OffsetsMessageFormatter for __consumer_offsets; or

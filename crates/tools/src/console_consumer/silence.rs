@@ -91,8 +91,8 @@ impl Diagnosis {
             if ends.iter().all(has_read) {
                 return Ok(self.reads_from_beginning.then(|| {
                     format!(
-                        "group {group} has read all records of {topic}, and goes on from there; another --group reads them \
-                         from the beginning"
+                        "group {group} has read all records of {topic}, and resumes from there; another --group \
+                         reads them from the beginning"
                     )
                 }));
             }
@@ -100,7 +100,7 @@ impl Diagnosis {
                 return Ok(None);
             }
         }
-        let only_new = "only new records are printed; with --from-beginning also those that are there";
+        let only_new = "only new records are printed; use --from-beginning to include existing ones";
         Ok((!self.reads_from_beginning).then(|| only_new.to_owned()))
     }
 }

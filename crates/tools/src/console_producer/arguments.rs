@@ -18,7 +18,7 @@ pub struct ProducerArguments {
     /// Where the cluster is.
     #[command(flatten)]
     pub connection: ConnectionArguments,
-    /// The older name of --bootstrap-server.
+    /// Legacy alias for --bootstrap-server.
     #[arg(long, value_name = "HOST:PORT", value_parser = servers, hide = true)]
     pub broker_list: Option<String>,
     /// Wait for each record's acknowledgement before the next is sent.
@@ -27,10 +27,10 @@ pub struct ProducerArguments {
     /// gzip, snappy, lz4, zstd or none; gzip without a value.
     #[arg(long, num_args = 0..=1, default_missing_value = "gzip", value_name = "CODEC")]
     pub compression_codec: Option<String>,
-    /// A batch is not filled beyond this, in bytes.
+    /// Maximum batch size in bytes.
     #[arg(long, value_name = "BYTES")]
     pub batch_size: Option<usize>,
-    /// The older name of --batch-size.
+    /// Legacy alias for --batch-size.
     #[arg(long, value_name = "BYTES", hide = true)]
     pub max_partition_memory_bytes: Option<usize>,
     /// How long a batch waits for more records, in milliseconds.
@@ -45,13 +45,13 @@ pub struct ProducerArguments {
     /// How long to wait for the topic's metadata, in milliseconds.
     #[arg(long, value_name = "MS")]
     pub max_block_ms: Option<u64>,
-    /// The older name of --command-config.
+    /// Legacy alias for --command-config.
     #[arg(long = "producer.config", value_name = "FILE", hide = true)]
     pub producer_config: Option<PathBuf>,
-    /// A property of the producer, over the file; may be repeated.
+    /// A property of the producer, overriding --command-config; may be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
     pub command_property: Vec<(String, String)>,
-    /// The older name of --command-property.
+    /// Legacy alias for --command-property.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value, hide = true)]
     pub producer_property: Vec<(String, String)>,
     /// A property of the line reader: parse.key, key.separator, parse.headers, headers.delimiter,
@@ -59,7 +59,7 @@ pub struct ProducerArguments {
     /// also schema.registry.url, value.schema, value.schema.file, value.schema.id and others; may be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = raw_key_value)]
     pub reader_property: Vec<(String, String)>,
-    /// The older name of --reader-property.
+    /// Legacy alias for --reader-property.
     #[arg(long, value_name = "KEY=VALUE", value_parser = raw_key_value, hide = true)]
     pub property: Vec<(String, String)>,
     /// A file with properties of the line reader.
@@ -69,19 +69,19 @@ pub struct ProducerArguments {
     /// records with schemas.
     #[arg(long, value_name = "CLASS")]
     pub line_reader: Option<String>,
-    /// How often a batch is sent again; by default until the delivery timeout.
+    /// Maximum retries per batch. By default, retries continue until the delivery timeout.
     #[arg(long, value_name = "COUNT")]
     pub message_send_max_retries: Option<u32>,
-    /// The first pause before a batch is sent again, in milliseconds.
+    /// Initial retry backoff in milliseconds.
     #[arg(long, value_name = "MS")]
     pub retry_backoff_ms: Option<u64>,
-    /// How often to look for added partitions, in milliseconds.
+    /// Metadata refresh interval in milliseconds.
     #[arg(long, value_name = "MS")]
     pub metadata_expiry_ms: Option<u64>,
-    /// Without effect: the number of waiting records is limited instead.
+    /// Ignored: the number of buffered records is limited instead.
     #[arg(long, hide = true)]
     pub max_memory_bytes: Option<u64>,
-    /// Without effect: the system sizes buffers.
+    /// Ignored: the operating system sizes socket buffers.
     #[arg(long, hide = true)]
     pub socket_buffer_size: Option<u64>,
 }
@@ -132,7 +132,7 @@ impl ProducerArguments {
         let class = self.line_reader.as_deref().filter(|class| class_name(class) != "LineMessageReader");
         let unknown = |class| {
             Failure::Usage(format!(
-                "--line-reader {class} is not possible: classes of Java cannot be loaded. There are Kafka's \
+                "--line-reader {class} is not supported: Java classes cannot be loaded. Available are Kafka's \
                  LineMessageReader, and Confluent's AvroMessageReader, ProtobufMessageReader and \
                  JsonSchemaMessageReader"
             ))

@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_client::ProducerRecord;
-use raftsman_schemas::registry::wire::{Part, SchemaId, Strategy, frame};
+use raftsman_schemas::registry::wire::{Part, SchemaId, frame};
 use raftsman_schemas::registry::{Reference, Subject};
 use raftsman_schemas::{Format, Schema};
+use raftsman_types::SubjectNameStrategy;
 use serde_json::Value;
 
 use crate::failure::Failure;
@@ -114,7 +115,7 @@ struct PartEncoder {
     part: Part,
     named: Option<Named>,
     choice: Choice,
-    strategy: Strategy,
+    strategy: SubjectNameStrategy,
     /// The message of a Protobuf schema. `None` is its first.
     message: Option<String>,
     /// The named schema, after [`prepare`](PartEncoder::prepare).
@@ -151,7 +152,8 @@ impl PartEncoder {
             }
         };
         let strategies = "TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy";
-        let strategy = properties.parsed(&format!("{name}.subject.name.strategy"), strategies, Strategy::from_name)?;
+        let strategy =
+            properties.parsed(&format!("{name}.subject.name.strategy"), strategies, SubjectNameStrategy::from_name)?;
         let message = (format == Format::Protobuf).then(|| properties.get(&format!("{name}.schema.full.name")));
         Ok(PartEncoder {
             topic: topic.clone(),
@@ -185,12 +187,12 @@ impl PartEncoder {
         let json = str::from_utf8(text).map_err(|error| Failure::Said(format!("the {name} is not UTF-8: {error}")))?;
         // A schema is registered only when a line fits it.
         let record_name = match &self.given {
-            Some((_, schema)) if self.writers.is_empty() || self.strategy != Strategy::TopicName => {
+            Some((_, schema)) if self.writers.is_empty() || self.strategy != SubjectNameStrategy::TopicName => {
                 schema.record_name(&self.payload(schema, json)?)
             }
             _ => None,
         };
-        let subject = self.strategy.subject(&self.topic, self.part, || record_name).ok_or_else(|| {
+        let subject = Subject::of_record(self.strategy, &self.topic, self.part, || record_name).ok_or_else(|| {
             Failure::Said(format!("{name}.subject.name.strategy needs a {name}.schema that has a name or a title"))
         })?;
         if !self.writers.contains_key(&subject) {

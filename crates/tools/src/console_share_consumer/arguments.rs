@@ -20,19 +20,19 @@ pub struct ShareConsumerArguments {
     /// The share group; console-share-consumer if none is named.
     #[arg(long)]
     pub group: Option<String>,
-    /// End after so many records.
+    /// Exit after this many records.
     #[arg(long, value_parser = limit, allow_negative_numbers = true)]
     pub max_messages: Option<u64>,
-    /// End when no record comes for so long.
+    /// Exit if no record arrives for this many milliseconds.
     #[arg(long, value_name = "MS", value_parser = limit, allow_negative_numbers = true)]
     pub timeout_ms: Option<u64>,
-    /// Reject the records: nobody gets them again.
+    /// Reject the records, so that they are not redelivered.
     #[arg(long, conflicts_with = "release")]
     pub reject: bool,
-    /// Release the records: they are delivered again.
+    /// Release the records for redelivery.
     #[arg(long)]
     pub release: bool,
-    /// Reject a record that the formatter cannot print, and go on.
+    /// Reject a record that the formatter cannot print, and continue.
     #[arg(long)]
     pub reject_message_on_error: bool,
     /// Print a line when the consumer has left the group.

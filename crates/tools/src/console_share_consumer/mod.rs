@@ -118,5 +118,5 @@ fn warn(settled: &[Settled]) {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    complain!("WARN the acknowledgement of offset {offset} of {partition}{more} may not count: {error}");
+    complain!("WARN the acknowledgement of offset {offset} of {partition}{more} may not have taken effect: {error}");
 }

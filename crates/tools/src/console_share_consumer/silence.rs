@@ -31,9 +31,9 @@ async fn reason(client: &Client, topic: &str, group: &str) -> Result<Option<Stri
         ends.iter().all(|(at, end)| offsets.get(at).and_then(|offset| offset.start).is_some_and(|s| s >= *end));
     Ok(is_done.then(|| {
         format!(
-            "share group {group} is behind the last record of {topic}: a new group gets only records that are written after it \
-             began. To start over, end its members and run kafka-share-groups --reset-offsets --group {group} --topic {topic} \
-             --to-earliest --execute"
+            "share group {group} is past the last record of {topic}: a new group gets only records that are written \
+             after it began. To start over, stop its members and run kafka-share-groups --reset-offsets --group \
+             {group} --topic {topic} --to-earliest --execute"
         )
     }))
 }

@@ -17,7 +17,7 @@ pub struct ConsumerGroupsArguments {
     /// What all tools of groups have.
     #[command(flatten)]
     pub groups: GroupArguments,
-    /// What Kafka 0.9 needed for groups that brokers keep. There are no others.
+    /// Ignored; accepted for compatibility with Kafka 0.9.
     #[arg(long, hide = true)]
     pub new_consumer: bool,
     /// Check a regular expression.
@@ -29,7 +29,7 @@ pub struct ConsumerGroupsArguments {
     /// All topics that the group has offsets for.
     #[arg(long)]
     pub all_topics: bool,
-    /// Show types; with --list, only groups of these, with commas between.
+    /// Show group types. With --list, filter by these comma-separated types.
     #[arg(long = "type", num_args = 0..=1, value_name = "TYPES")]
     pub group_type: Option<Option<String>>,
 }

@@ -19,7 +19,7 @@ pub struct GroupArguments {
     /// Delete groups without members, with their offsets.
     #[arg(long)]
     pub delete: bool,
-    /// Move the offsets of groups without members.
+    /// Reset the offsets of inactive groups.
     #[arg(long)]
     pub reset_offsets: bool,
     /// Delete the offsets of a group for topics.
@@ -34,16 +34,16 @@ pub struct GroupArguments {
     /// How long to wait for the cluster, in milliseconds.
     #[arg(long, value_name = "MS")]
     pub timeout: Option<u64>,
-    /// Show states; with --list, only groups in these, with commas between.
+    /// Show group states. With --list, filter by these comma-separated states.
     #[arg(long, num_args = 0..=1, value_name = "STATES")]
     pub state: Option<Option<String>>,
     /// Describe the members.
     #[arg(long)]
     pub members: bool,
-    /// Describe the offsets: the default.
+    /// Describe offsets and consumer lag (the default).
     #[arg(long)]
     pub offsets: bool,
-    /// Describe more.
+    /// Show additional details.
     #[arg(long)]
     pub verbose: bool,
     /// Where --reset-offsets goes.

@@ -64,7 +64,7 @@ pub fn with_plan(mut all: Vec<String>, target: &Target) -> Result<Vec<String>, F
     let Target::File(path) = target else { return Ok(all) };
     let plan = read_plan(path, &all.iter().map(String::as_str).collect::<Vec<_>>())?;
     for group in plan.keys().filter(|group| !group.is_empty() && !all.contains(group)) {
-        complain!("WARN {}: there is no group {group}; --group {group} makes it", path.display());
+        complain!("WARN {}: there is no group {group}; --group {group} creates it", path.display());
     }
     all.retain(|group| plan.contains_key(group) || plan.contains_key(""));
     match all.is_empty() {

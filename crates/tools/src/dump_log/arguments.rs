@@ -3,49 +3,52 @@ use clap::Args;
 /// The flags of kafka-dump-log.sh.
 #[derive(Debug, Clone, Default, Args)]
 pub struct DumpLogArguments {
-    /// The files, with commas between: .log, .index, .timeindex, .txnindex, .snapshot, leader-epoch-checkpoint.
+    /// Comma-separated files: .log, .index, .timeindex, .txnindex, .snapshot,
+    /// leader-epoch-checkpoint.
     #[arg(long, value_name = "FILES")]
     pub files: String,
-    /// Print what the records say; a decoder sets it, too.
+    /// Print record keys and values, including any secrets in them. Implied by the decoder flags.
     #[arg(long)]
     pub print_data_log: bool,
-    /// Look at each record, not at batches only; printing what they say sets it, too.
+    /// Iterate over records, not only batches. Implied by --print-data-log.
     #[arg(long)]
     pub deep_iteration: bool,
     /// Check indexes against the log without printing them.
     #[arg(long)]
     pub verify_index_only: bool,
-    /// Only check of indexes what a broker checks when it starts.
+    /// Run only the index sanity checks that a broker runs at startup.
     #[arg(long)]
     pub index_sanity_check: bool,
     /// The largest batch, in bytes, that an index may point to.
     #[arg(long, value_name = "BYTES", default_value_t = 5 << 20)]
     pub max_message_size: u32,
-    /// Read so many bytes of each .log at most.
+    /// Maximum bytes to read from each .log file.
     #[arg(long, value_name = "BYTES", default_value_t = i32::MAX as u32, hide_default_value = true)]
     pub max_bytes: u32,
-    /// Print of records only what they say.
+    /// Omit record metadata.
     #[arg(long)]
     pub skip_record_metadata: bool,
-    /// How values are shown: Kafka's StringDecoder (the default), IntegerDecoder or LongDecoder.
+    /// Value decoder: Kafka's StringDecoder (the default), IntegerDecoder or LongDecoder.
     #[arg(long, value_name = "CLASS", num_args = 0..=1, default_missing_value = "StringDecoder")]
     pub value_decoder_class: Option<String>,
-    /// How keys are shown.
+    /// Key decoder; accepts the same classes as --value-decoder-class.
     #[arg(long, value_name = "CLASS", num_args = 0..=1, default_missing_value = "StringDecoder")]
     pub key_decoder_class: Option<String>,
-    /// Show records as those of __consumer_offsets.
+    /// Decode records of __consumer_offsets.
     #[arg(long)]
     pub offsets_decoder: bool,
-    /// Show records as those of Kafka's __transaction_state.
+    /// Decode records of Kafka's __transaction_state.
     #[arg(long)]
     pub transaction_log_decoder: bool,
-    /// Show records as those of Kafka's __cluster_metadata, its snapshots included; Raftsman keeps its own elsewhere.
+    /// Decode Apache Kafka's __cluster_metadata log and snapshots (Raftsman's own metadata has
+    /// another format). Warning: like Kafka's tool, this prints SCRAM credentials and passwords
+    /// unmasked.
     #[arg(long)]
     pub cluster_metadata_decoder: bool,
-    /// Kafka's, for __remote_log_metadata; not possible here.
+    /// Not supported: Kafka's decoder for __remote_log_metadata.
     #[arg(long)]
     pub remote_log_metadata_decoder: bool,
-    /// Show records as those of Kafka's __share_group_state.
+    /// Decode records of Kafka's __share_group_state.
     #[arg(long)]
     pub share_group_state_decoder: bool,
 }

@@ -46,8 +46,8 @@ impl Decoder {
         }
         if arguments.remote_log_metadata_decoder {
             return Err(Failure::Usage(
-                "--remote-log-metadata-decoder is not possible: it is for the topic of Kafka's tiered storage, which \
-                 Raftsman does not have; use Kafka's own kafka-dump-log.sh"
+                "--remote-log-metadata-decoder is not supported: it is for the topic of Kafka's tiered storage, \
+                 which Raftsman does not have; use Kafka's own kafka-dump-log.sh"
                     .to_owned(),
             ));
         }
@@ -86,8 +86,8 @@ impl Form {
             Some("IntegerDecoder") => Ok(Form::Integer),
             Some("LongDecoder") => Ok(Form::Long),
             _ => Err(Failure::Usage(format!(
-                "{class} is not possible: of Kafka's decoders StringDecoder, IntegerDecoder and LongDecoder are known, \
-                 and classes of Java's cannot be loaded"
+                "{class} is not supported: Java classes cannot be loaded; use StringDecoder, IntegerDecoder or \
+                 LongDecoder"
             ))),
         }
     }
@@ -98,11 +98,11 @@ impl Form {
             Form::Text => Ok(java_text(bytes)),
             Form::Integer => match bytes.first_chunk() {
                 Some(first) => Ok(i32::from_be_bytes(*first).to_string()),
-                None => Err(format!("has {length} bytes and is no integer")),
+                None => Err(format!("has {length} bytes and is not an integer")),
             },
             Form::Long => match bytes.first_chunk() {
                 Some(first) => Ok(i64::from_be_bytes(*first).to_string()),
-                None => Err(format!("has {length} bytes and is no long")),
+                None => Err(format!("has {length} bytes and is not a long")),
             },
         }
     }

@@ -1,4 +1,4 @@
-//! Messages of logs from before Kafka 0.11, of which each is a batch of its own for Kafka.
+//! Message formats from before Kafka 0.11. Kafka treats each message as a batch.
 
 use raftsman_records::{DEFAULT_MAX_DECOMPRESSED_BYTES, Record, StoredMessage};
 

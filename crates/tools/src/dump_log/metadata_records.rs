@@ -1,5 +1,7 @@
-//! Records of Kafka's `__cluster_metadata` (KIP-500, KIP-631): a frame around type, version and content. There are no keys.
-//! And what its control records say.
+//! Decodes the records and control records of Kafka's `__cluster_metadata` (KIP-500, KIP-631). A
+//! record has no key; its value frames a type, a version and the content.
+//!
+//! Credentials are not masked, because the output must equal that of Kafka's tool.
 
 use bytes::Bytes;
 use raftsman_protocol::Reader;

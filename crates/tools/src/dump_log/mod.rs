@@ -1,9 +1,11 @@
-//! `raftsman dump-log`: shows the files of a log, in the words of Kafka's DumpLogSegments (kafka-dump-log.sh).
+//! `raftsman dump-log`: shows the files of a log, in the output format of Kafka's DumpLogSegments
+//! (kafka-dump-log.sh).
 //!
-//! Reading order: `arguments` (the flags), then one module for each kind of file: `segment` and `segment_file` (.log and
-//! .checkpoint; `legacy` for formats from before Kafka 0.11), `indexes` (.index, .timeindex), `small_files` (.txnindex, .snapshot,
-//! leader-epoch-checkpoint). `decoder` chooses how records are made readable: `coordinator_records` and `metadata_records` read
-//! the messages that `record_types` names, and `json` prints them.
+//! Reading order: `arguments` (the flags), then one module for each kind of file: `segment` and
+//! `segment_file` (.log and .checkpoint; `legacy` for formats from before Kafka 0.11), `indexes`
+//! (.index, .timeindex), `small_files` (.txnindex, .snapshot, leader-epoch-checkpoint). `decoder`
+//! chooses how records are made readable: `coordinator_records` and `metadata_records` read the
+//! messages that `record_types` names, and `json` prints them.
 
 mod arguments;
 mod coordinator_records;

@@ -31,19 +31,19 @@ pub struct FeaturesArguments {
 pub enum FeaturesCommand {
     /// Show the features with their levels.
     Describe,
-    /// Raise levels.
+    /// Upgrade feature levels.
     Upgrade(LevelArguments),
-    /// Lower levels.
+    /// Downgrade feature levels.
     Downgrade(LevelArguments),
-    /// Switch features off.
+    /// Disable features.
     Disable(LevelArguments),
-    /// Show the levels that belong to a release of Kafka.
+    /// Show the feature levels of a Kafka release.
     VersionMapping {
         /// The release, like 4.0 or 4.0-IV1.
         #[arg(long, value_name = "RELEASE")]
         release_version: Option<String>,
     },
-    /// Show what a level needs.
+    /// Show the dependencies of a feature level.
     FeatureDependencies {
         /// The feature and its level: group.version=1; may be repeated.
         #[arg(long, required = true, value_name = "FEATURE=LEVEL")]
@@ -54,20 +54,20 @@ pub enum FeaturesCommand {
 /// The levels to change.
 #[derive(Debug, Clone, Default, Args)]
 pub struct LevelArguments {
-    /// A feature and its level: group.version=1; only the feature to switch it off; may be
+    /// A feature and its level, such as group.version=1, or only the name for disable; may be
     /// repeated.
     #[arg(long, value_name = "FEATURE=LEVEL")]
     feature: Vec<String>,
-    /// The older way to give the level of metadata.version.
+    /// Legacy flag for the level of metadata.version.
     #[arg(long, hide = true)]
     metadata: Option<String>,
-    /// All levels of a release of Kafka.
+    /// Use all feature levels of this Kafka release.
     #[arg(long, value_name = "RELEASE")]
     release_version: Option<String>,
-    /// Even if metadata is lost by it.
+    /// Allow a downgrade that loses metadata.
     #[arg(long)]
     r#unsafe: bool,
-    /// Only check.
+    /// Validate the change without applying it.
     #[arg(long)]
     dry_run: bool,
 }

@@ -130,7 +130,7 @@ impl ClientProperties {
             complain!("WARN interceptor.classes={classes} has no effect: this tool is not monitored");
             return Ok(());
         }
-        let expected = "none, because classes of Java cannot be loaded";
+        let expected = "none, because Java classes cannot be loaded";
         self.parsed("interceptor.classes", expected, |classes| classes.is_empty().then_some(())).map(drop)
     }
 }

@@ -85,7 +85,7 @@ impl ClientProperties {
     /// The options every client has.
     ///
     /// # Errors
-    /// A timeout is not a whole number.
+    /// A timeout is not an integer.
     pub fn client_options(&self, client_id: &str) -> Result<ClientOptions, Failure> {
         // Marked as used: the flag overrides it, as in Kafka's tools, and most files have it.
         self.get("bootstrap.servers");

@@ -11,16 +11,17 @@ use crate::failure::Failure;
 /// How Kafka's tools find the cluster.
 #[derive(Debug, Clone, Default, Args)]
 pub struct ConnectionArguments {
-    /// The cluster, host:port with commas between.
+    /// Brokers to connect to, as a comma-separated list of host:port.
     #[arg(long, value_name = "HOST:PORT", value_parser = servers, global = true)]
     pub bootstrap_server: Option<String>,
-    /// A file with properties of the client.
+    /// Client properties file, for example with TLS and authentication settings.
     #[arg(long, value_name = "FILE", global = true)]
     pub command_config: Option<PathBuf>,
-    /// The cluster's controllers, host:port with commas between, for tools that can ask them.
+    /// Controllers to connect to, as a comma-separated list of host:port. Not supported by all
+    /// tools.
     #[arg(long, value_name = "HOST:PORT", value_parser = servers, hide = true, global = true)]
     pub bootstrap_controller: Option<String>,
-    /// What tools wanted before Kafka 3.
+    /// Legacy flag; use --bootstrap-server.
     #[arg(long, value_name = "HOST:PORT", hide = true, global = true)]
     pub zookeeper: Option<String>,
     /// The broker that stands in for `zookeeper`, once the user has been told of it.
@@ -37,7 +38,7 @@ impl ConnectionArguments {
         let words = match (&self.bootstrap_server, &self.bootstrap_controller, &self.zookeeper) {
             (Some(servers), _, _) => return Ok(servers),
             (None, Some(_), _) => {
-                "--bootstrap-controller: controllers do not answer this tool; name a broker with --bootstrap-server"
+                "--bootstrap-controller: controllers do not support this tool; name a broker with --bootstrap-server"
             }
             (None, None, Some(zookeeper)) => {
                 if let Some(broker) = self.local_broker.get() {

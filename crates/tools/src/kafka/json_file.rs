@@ -1,5 +1,4 @@
-//! JSON files as people write and save them: names of fields in any letter case, numbers also as
-//! texts.
+//! Lenient JSON input files: field names are case-insensitive, and numbers may be quoted.
 
 use std::path::Path;
 
@@ -35,7 +34,7 @@ pub fn field<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
     fields.get(name).or_else(|| fields.iter().find(|(key, _)| key.trim().eq_ignore_ascii_case(name)).map(|(_, v)| v))
 }
 
-/// A whole number, also as a text.
+/// An integer, also as a text.
 pub fn integer(value: &Value) -> Option<i64> {
     match value {
         Value::String(text) => text.trim().parse().ok(),
@@ -53,9 +52,9 @@ pub fn integer(value: &Value) -> Option<i64> {
 /// Says which of them is missing or wrong.
 pub fn topic_partition(entry: &Value) -> Result<TopicPartition, String> {
     let topic = field(entry, "topic").and_then(Value::as_str).map(str::trim).filter(|name| !name.is_empty());
-    let topic = topic.ok_or_else(|| format!("topic is missing or is no string in {entry}"))?;
+    let topic = topic.ok_or_else(|| format!("topic is missing or is not a string in {entry}"))?;
     let partition = field(entry, "partition").and_then(integer).and_then(|number| i32::try_from(number).ok());
-    let partition = partition.ok_or_else(|| format!("partition is missing or is no number in {entry}"))?;
+    let partition = partition.ok_or_else(|| format!("partition is missing or is not a number in {entry}"))?;
     Ok(TopicPartition { topic: topic.into(), partition })
 }
 

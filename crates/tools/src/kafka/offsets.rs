@@ -1,4 +1,4 @@
-//! New offsets for groups, as far as the logs have them.
+//! Target offsets for a group reset, clamped to the range of the log.
 
 use raftsman_client::{Adjustment, Client, OffsetAt, OffsetPlan, Offsets};
 use raftsman_types::TopicPartition;

@@ -145,7 +145,7 @@ fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> Result<(Layout, &'a [Row<
     }
 }
 
-/// A whole number, also as `1500.0` or `1,500`. `1.500` and `1.000` could be fractions, and are none.
+/// An integer, also as `1500.0` or `1,500`. `1.500` and `1.000` could be fractions, and are none.
 fn whole(cell: &str) -> Option<i64> {
     let cell = [".0", ".00", ",0", ",00"].iter().find_map(|zeros| cell.strip_suffix(zeros)).unwrap_or(cell);
     let groups: Vec<&str> = cell.split([',', ' ', '\u{a0}', '\u{202f}', '\'', '\u{2019}', '_']).collect();

@@ -1,4 +1,5 @@
-//! Properties from a file and from flags. Each one works, is refused, or is named in a warning.
+//! Properties from a file and from flags. Each one is applied, is rejected, or is named in a
+//! warning.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -100,7 +101,7 @@ impl Properties {
     }
 
     pub fn number<T: std::str::FromStr>(&self, key: &str) -> Result<Option<T>, Failure> {
-        self.parsed(key, "a whole number", |value| value.parse().ok())
+        self.parsed(key, "an integer", |value| value.parse().ok())
     }
 
     pub fn millis(&self, key: &str) -> Result<Option<Duration>, Failure> {
@@ -115,7 +116,7 @@ impl Properties {
     pub fn switch(&self, key: &str, default: bool) -> bool {
         self.boolean(key).map_or_else(
             |refusal| {
-                complain!("WARN {refusal}; it counts as false");
+                complain!("WARN {refusal}; it is treated as false");
                 false
             },
             |value| value.unwrap_or(default),

@@ -1,4 +1,4 @@
-//! Points in time as Kafka's tools take them.
+//! Timestamps in the formats of Kafka's tools.
 
 use std::str::FromStr;
 

@@ -1,4 +1,4 @@
-//! Adds and removes voters, with the arguments and words of Kafka's tool.
+//! Adds and removes voters, with the arguments and output of Kafka's tool.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -100,7 +100,7 @@ pub fn remove(
                     let mut named = quorum.voters.iter().filter(|voter| voter.node_id == node_id);
                     match (named.next(), named.next()) {
                         (Some(only), None) => only.directory_id,
-                        (None, _) => return Err(Failure::Said(format!("Controller {node_id} is no voter"))),
+                        (None, _) => return Err(Failure::Said(format!("Controller {node_id} is not a voter"))),
                         _ => {
                             let words = "several voters have this id: say which with --controller-directory-id";
                             return Err(Failure::Usage(words.to_owned()));

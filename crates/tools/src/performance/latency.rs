@@ -18,7 +18,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// `raftsman kafka-e2e-latency`.
 #[derive(Debug, Args)]
 pub struct LatencyArguments {
-    /// The cluster, host:port with commas between.
+    /// Brokers to connect to, as a comma-separated list of host:port.
     #[arg(long, value_name = "HOST:PORT", value_parser = crate::kafka::servers)]
     bootstrap_server: Option<String>,
     /// The topic to write to and read from.
@@ -27,10 +27,10 @@ pub struct LatencyArguments {
     /// How many records to send, one after the other.
     #[arg(long)]
     num_records: Option<u64>,
-    /// Whose acknowledgement a record needs: 1 or all.
+    /// Required acks: 1 or all.
     #[arg(long)]
     producer_acks: Option<String>,
-    /// Bytes of each record.
+    /// Record size in bytes.
     #[arg(long, value_name = "BYTES")]
     record_size: Option<usize>,
     /// Bytes of each record's key; without it records have none.
@@ -45,10 +45,11 @@ pub struct LatencyArguments {
     /// Bytes of each header's value; -1 for null.
     #[arg(long, value_name = "BYTES", default_value_t = 0, allow_negative_numbers = true)]
     record_header_size: i32,
-    /// A file with properties of the client.
+    /// Client properties file, for example with TLS and authentication settings.
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// The same in Kafka's older way: server, topic, number of records, acks, bytes, and a file with properties.
+    /// Legacy positional arguments: server, topic, number of records, acks, record size and
+    /// properties file.
     #[arg(value_name = "VALUE", hide = true, num_args = 0..=6)]
     values: Vec<String>,
 }
@@ -77,7 +78,7 @@ impl LatencyArguments {
     fn named(&self) -> Result<LatencyParameters, Failure> {
         let value = |index: usize| self.values.get(index).cloned();
         let missing = |flag: &'static str| move || Failure::Usage(format!("Missing required argument \"[{flag}]\""));
-        let number = |text: String| text.parse().map_err(|_| Failure::Usage(format!("{text} is no whole number")));
+        let number = |text: String| text.parse().map_err(|_| Failure::Usage(format!("{text} is not an integer")));
         let records =
             self.num_records.map(Ok).or_else(|| value(2).map(number)).ok_or_else(missing("num-records"))??;
         let size = self.record_size.map(|size| Ok(size as u64)).or_else(|| value(4).map(number));

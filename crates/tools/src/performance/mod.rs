@@ -1,5 +1,5 @@
-//! Kafka's tools that measure: kafka-producer-perf-test, kafka-consumer-perf-test and kafka-e2e-latency. Their output is
-//! Kafka's, because scripts parse it.
+//! Kafka's performance tools: kafka-producer-perf-test, kafka-consumer-perf-test and
+//! kafka-e2e-latency. Their output is Kafka's, because scripts parse it.
 
 mod consumer;
 mod latency;

@@ -27,7 +27,7 @@ const UNSETTLED: usize = 20_000;
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("payload").required(true))]
 pub struct ProducerPerformanceArguments {
-    /// The cluster, host:port with commas between.
+    /// Brokers to connect to, as a comma-separated list of host:port.
     #[arg(long, value_name = "HOST:PORT", value_parser = crate::kafka::servers)]
     bootstrap_server: Option<String>,
     /// The topic to write to.
@@ -36,41 +36,41 @@ pub struct ProducerPerformanceArguments {
     /// How many records to send.
     #[arg(long)]
     num_records: u64,
-    /// Bytes of each record.
+    /// Record size in bytes.
     #[arg(long, value_name = "BYTES", group = "payload", value_parser = clap::value_parser!(u32).range(1..))]
     record_size: Option<u32>,
-    /// A file with texts for the records.
+    /// File with record payloads.
     #[arg(long, value_name = "FILE", group = "payload")]
     payload_file: Option<PathBuf>,
-    /// Makes each record contain its number.
+    /// Use increasing integers as payloads.
     #[arg(long, group = "payload")]
     payload_monotonic: bool,
-    /// What stands between the texts in the file.
+    /// Delimiter between payloads in --payload-file.
     #[arg(long, default_value = "\\n")]
     payload_delimiter: String,
-    /// Records in a second, about; -1 for as many as possible.
+    /// Approximate records per second; -1 for no limit.
     #[arg(long, allow_negative_numbers = true)]
     throughput: f64,
-    /// Properties of the producer, as acks=1 linger.ms=10.
+    /// Properties of the producer, such as acks=1 linger.ms=10.
     #[arg(long, alias = "producer-props", value_name = "KEY=VALUE", num_args = 1.., value_parser = raw_key_value)]
     command_property: Vec<(String, String)>,
     /// A file with properties of the producer.
     #[arg(long, alias = "producer.config", value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// First records that are left out of an additional summary.
+    /// Number of warm-up records to exclude from an additional steady-state summary.
     #[arg(long, default_value_t = 0)]
     warmup_records: u64,
-    /// Milliseconds between two lines about the progress.
+    /// Progress reporting interval in milliseconds.
     #[arg(long, default_value_t = 5000, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..))]
     reporting_interval: u64,
-    /// Sends in transactions of this transactional id. Without it, `transactional.id` among the properties counts, or
-    /// --transaction-duration-ms makes one up.
+    /// Produce in transactions with this transactional ID. Defaults to the `transactional.id`
+    /// property, or to a generated ID with --transaction-duration-ms.
     #[arg(long, value_name = "ID")]
     transactional_id: Option<String>,
-    /// Commits a transaction when it has been open for so long [default: 3000]
+    /// Commit each transaction after this many milliseconds [default: 3000]
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..))]
     transaction_duration_ms: Option<u64>,
-    /// Prints the totals and rates of records at the end.
+    /// Print the totals and rates of records at the end.
     #[arg(long)]
     print_metrics: bool,
 }

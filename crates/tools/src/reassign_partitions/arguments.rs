@@ -13,19 +13,19 @@ pub struct ReassignPartitionsArguments {
     /// Where the cluster is.
     #[command(flatten)]
     pub connection: ConnectionArguments,
-    /// List the partitions whose replicas are being moved.
+    /// List ongoing reassignments.
     #[arg(long)]
     pub list: bool,
-    /// Make a plan that spreads topics over brokers.
+    /// Generate a reassignment plan that spreads topics across brokers.
     #[arg(long)]
     pub generate: bool,
-    /// Carry out a plan.
+    /// Start the reassignments of a plan.
     #[arg(long)]
     pub execute: bool,
-    /// Say how far a plan is; when it is carried out, lift the limits that --throttle has set.
+    /// Show the progress of a plan, and remove its throttles once it is complete.
     #[arg(long)]
     pub verify: bool,
-    /// Stop moving the replicas of a plan.
+    /// Cancel the reassignments of a plan.
     #[arg(long)]
     pub cancel: bool,
     /// The plan: {"version": 1, "partitions": [{"topic": "foo", "partition": 1, "replicas": [1, 2,
@@ -35,25 +35,25 @@ pub struct ReassignPartitionsArguments {
     /// With --generate, the topics: {"version": 1, "topics": [{"topic": "foo"}]}
     #[arg(long, value_name = "FILE")]
     pub topics_to_move_json_file: Option<PathBuf>,
-    /// With --generate, the brokers that share the topics, with commas between.
+    /// With --generate, the brokers that share the topics (comma-separated).
     #[arg(long, value_name = "IDS")]
     pub broker_list: Option<String>,
-    /// With --generate, do not mind in which racks the brokers are.
+    /// With --generate, disable rack-aware placement.
     #[arg(long)]
     pub disable_rack_aware: bool,
-    /// Even though other replicas are being moved.
+    /// Execute even if other reassignments are in progress.
     #[arg(long)]
     pub additional: bool,
-    /// How many bytes per second may go from broker to broker for it.
+    /// Inter-broker replication throttle in bytes per second.
     #[arg(long, value_name = "BYTES", allow_negative_numbers = true)]
     pub throttle: Option<i64>,
-    /// Leave the limits as they are.
+    /// Keep the throttles.
     #[arg(long)]
     pub preserve_throttles: bool,
-    /// How many bytes per second may go from log directory to log directory on a broker.
+    /// Throttle for moves between a broker's log directories, in bytes per second.
     #[arg(long, value_name = "BYTES", allow_negative_numbers = true)]
     pub replica_alter_log_dirs_throttle: Option<i64>,
-    /// How many milliseconds a broker has to get a replica for which the plan has a log directory.
+    /// Milliseconds to wait for moves between log directories to start.
     #[arg(long, value_name = "MS", default_value_t = 10_000)]
     pub timeout: u64,
 }
@@ -111,7 +111,7 @@ impl ReassignPartitionsArguments {
 fn broker_ids(text: &str) -> Result<Vec<i32>, Failure> {
     let mut ids = Vec::new();
     for id in text.split(',').map(str::trim).filter(|id| !id.is_empty()) {
-        let id = id.parse().map_err(|_| Failure::Usage(format!("--broker-list: {id:?} is no broker's id")))?;
+        let id = id.parse().map_err(|_| Failure::Usage(format!("--broker-list: {id:?} is not a broker ID")))?;
         if ids.contains(&id) {
             return Err(Failure::Usage(format!("Broker list contains duplicate entries: {id}")));
         }

@@ -3,7 +3,7 @@
 //!
 //! `plan` reads the file with each partition's replicas, `generate` makes one, `execute` carries it
 //! out and shows its progress, `log_dirs` does the same for log directories, and `throttle` limits
-//! what it may cost.
+//! its bandwidth.
 
 mod arguments;
 mod execute;

@@ -53,7 +53,7 @@ fn plan(json: &Value) -> Result<(Plan, Directories), String> {
         let replicas = field(entry, "replicas").and_then(Value::as_array).into_iter().flatten();
         let replicas: Option<Vec<i32>> = replicas.map(|id| i32::try_from(integer(id)?).ok()).collect();
         let replicas = replicas.filter(|replicas| !replicas.is_empty());
-        let replicas = replicas.ok_or_else(|| format!("replicas is missing or is no list of brokers in {entry}"))?;
+        let replicas = replicas.ok_or_else(|| format!("replicas is missing or is not a list of brokers in {entry}"))?;
         if (1..replicas.len()).any(|i| replicas[..i].contains(&replicas[i])) {
             return Err(format!("Partition replica lists may not contain duplicate entries: {entry}"));
         }
@@ -68,7 +68,7 @@ fn plan(json: &Value) -> Result<(Plan, Directories), String> {
 /// The log directories that an entry names for its replicas. `any` leaves the choice to the broker.
 fn log_dirs(entry: &Value, at: &TopicPartition, replicas: &[i32]) -> Result<Directories, String> {
     let Some(named) = field(entry, "log_dirs").filter(|named| !named.is_null()) else { return Ok(Directories::new()) };
-    let named = named.as_array().ok_or_else(|| format!("log_dirs is no list in {entry}"))?;
+    let named = named.as_array().ok_or_else(|| format!("log_dirs is not a list in {entry}"))?;
     if !named.is_empty() && named.len() != replicas.len() {
         return Err(format!(
             "Size of replicas list {replicas:?} is different from size of log dirs list {} for partition {at}",
@@ -92,7 +92,7 @@ fn topics(json: &Value) -> Result<Vec<String>, String> {
     for entry in entries {
         // A plain list of names is clear enough.
         let name = field(entry, "topic").unwrap_or(entry).as_str().map(str::trim);
-        let name = name.ok_or_else(|| format!("topic is missing or is no string in {entry}"))?;
+        let name = name.ok_or_else(|| format!("topic is missing or is not a string in {entry}"))?;
         if names.iter().any(|known| known == name) {
             return Err(format!("List of topics to reassign contains duplicate entries: {name}"));
         }

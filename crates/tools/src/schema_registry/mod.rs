@@ -1,5 +1,6 @@
 //! A client of a schema registry with Confluent's REST API, for `raftsman schemas` and the console
-//! tools. Reading order: `servers` (URLs, logins and retries), then `client` (the requests).
+//! tools. Reading order: `servers` (URLs, authentication and retries), then `client` (the
+//! requests).
 
 mod client;
 mod servers;

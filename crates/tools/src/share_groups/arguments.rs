@@ -40,7 +40,7 @@ impl ShareGroupsArguments {
             return refuse("Name a group with [group], or take all with [all-groups].");
         }
         if !self.groups.group.is_empty() && self.groups.all_groups {
-            return refuse("The options [group] and [all-groups] do not go together.");
+            return refuse("The options [group] and [all-groups] are mutually exclusive.");
         }
         if self.groups.describe {
             return self.groups.check_describe(None).map(|()| GroupAction::Describe);

@@ -1,4 +1,4 @@
-//! Moves and deletes offsets of share groups, and deletes the groups.
+//! Resets and deletes offsets of share groups, and deletes the groups.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;

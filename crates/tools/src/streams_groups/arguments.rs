@@ -18,13 +18,13 @@ pub struct StreamsGroupsArguments {
     /// All topics that the application reads.
     #[arg(long)]
     pub all_input_topics: bool,
-    /// Also delete this topic that the application made for itself; may be repeated.
+    /// Also delete this internal topic; may be repeated.
     #[arg(long, value_name = "TOPIC")]
     pub delete_internal_topic: Vec<String>,
-    /// Also delete all topics that the application made for itself.
+    /// Also delete all internal topics of the application.
     #[arg(long)]
     pub delete_all_internal_topics: bool,
-    /// Describe the parts of the application and their topics.
+    /// Describe the subtopologies and their topics.
     #[arg(long)]
     pub topology: bool,
 }

@@ -1,4 +1,4 @@
-//! Moves and deletes offsets of streams groups, and deletes the groups.
+//! Resets and deletes offsets of streams groups, and deletes the groups.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -119,7 +119,7 @@ async fn delete_topics(client: &Client, arguments: &StreamsGroupsArguments, grou
     for topic in &arguments.delete_internal_topic {
         match own.contains(topic.as_str()) {
             true => topics.push(topic),
-            false => complain!("Error: {topic} is no internal topic of the streams group '{}'", group.group_id),
+            false => complain!("Error: {topic} is not an internal topic of the streams group '{}'", group.group_id),
         }
     }
     topics.sort_unstable();

@@ -16,35 +16,35 @@ pub struct StreamsResetArguments {
     /// The application.id.
     #[arg(long, value_name = "ID")]
     pub application_id: String,
-    /// Topics that the application reads, with commas between: their offsets are moved, to the
-    /// first record if nothing else is said.
+    /// Comma-separated input topics. Their offsets are reset, by default to the earliest.
     #[arg(long, value_name = "TOPICS", value_delimiter = ',')]
     pub input_topics: Vec<String>,
-    /// Topics that the application writes and reads again: their offsets go to the end.
+    /// Intermediate topics. Their offsets are reset to the latest.
     #[arg(long, value_name = "TOPICS", value_delimiter = ',', hide = true)]
     pub intermediate_topics: Vec<String>,
-    /// Only these of the application's own topics are deleted.
+    /// Delete only these internal topics.
     #[arg(long, value_name = "TOPICS", value_delimiter = ',')]
     pub internal_topics: Vec<String>,
-    /// To this offset.
+    /// Reset to this offset.
     #[arg(long, value_name = "OFFSET", allow_negative_numbers = true)]
     pub to_offset: Option<i64>,
-    /// To the first record from a time on, like 2024-05-17T08:30:00.000.
+    /// Reset to the first record at or after a time, such as 2024-05-17T08:30:00.000 (UTC unless a
+    /// zone is given).
     #[arg(long, value_name = "TIME")]
     pub to_datetime: Option<String>,
-    /// To the first record of the last while, like PT1H30M or P7D.
+    /// Reset to this duration before now, such as PT1H30M or P7D.
     #[arg(long, value_name = "DURATION", allow_hyphen_values = true)]
     pub by_duration: Option<String>,
-    /// To the first record.
+    /// Reset to the earliest offset.
     #[arg(long)]
     pub to_earliest: bool,
-    /// Behind the last record.
+    /// Reset to the latest offset.
     #[arg(long)]
     pub to_latest: bool,
-    /// To the offsets in a CSV file: topic,partition,offset.
+    /// Reset to the offsets in a CSV file: topic,partition,offset.
     #[arg(long, value_name = "FILE")]
     pub from_file: Option<PathBuf>,
-    /// So many records forward, or back if negative.
+    /// Shift offsets forward by this number, or back if it is negative.
     #[arg(long, value_name = "RECORDS", allow_negative_numbers = true)]
     pub shift_by: Option<i64>,
     /// Remove members that are still in the group.
@@ -82,7 +82,7 @@ impl StreamsResetArguments {
         let mut targets = targets.into_iter().flatten();
         match (targets.next(), targets.next()) {
             (target, None) => Ok(target.unwrap_or(Target::Log(OffsetAt::Earliest))),
-            _ => Err(Failure::Usage("only one of the flags that say where offsets go can be used".to_owned())),
+            _ => Err(Failure::Usage("only one offset reset option can be used".to_owned())),
         }
     }
 }

@@ -131,7 +131,7 @@ async fn delete_topics(
     };
     if let Some(other) = deleted.iter().find(|name| !inferred.contains(name)) {
         return Err(Failure::Usage(format!(
-            "ERROR: Invalid topic specified in the --internal-topics option: {other} is no internal topic of the \
+            "ERROR: Invalid topic specified in the --internal-topics option: {other} is not an internal topic of the \
              application. A dry run without the option lists them."
         )));
     }

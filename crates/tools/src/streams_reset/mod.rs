@@ -1,4 +1,4 @@
-//! `raftsman kafka-streams-application-reset`: lets a Kafka Streams application start over.
+//! `raftsman kafka-streams-application-reset`: resets a Kafka Streams application.
 
 mod arguments;
 mod execute;

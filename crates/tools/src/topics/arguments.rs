@@ -18,25 +18,25 @@ pub struct TopicsArguments {
     /// Show the details of topics.
     #[arg(long)]
     pub describe: bool,
-    /// Give a topic more partitions.
+    /// Increase a topic's partition count.
     #[arg(long)]
     pub alter: bool,
     /// Delete topics.
     #[arg(long)]
     pub delete: bool,
-    /// The topic; a regular expression of names joined by '|', or with '.*', unless it is created.
+    /// Topic name. Except with --create, it may be a regular expression, such as 'a|b' or 'a.*'.
     #[arg(long)]
     pub topic: Option<String>,
-    /// The topic by its id, to describe it.
+    /// Topic ID, for --describe.
     #[arg(long)]
     pub topic_id: Option<String>,
-    /// How many partitions.
+    /// Number of partitions.
     #[arg(long, alias = "partition")]
     pub partitions: Option<i32>,
-    /// How many replicas of each partition.
+    /// Number of replicas per partition.
     #[arg(long)]
     pub replication_factor: Option<i16>,
-    /// Brokers by hand: 1:2,2:3 puts partition 0 on brokers 1 and 2, and 1 on 2 and 3.
+    /// Manual replica assignment: 1:2,2:3 puts partition 0 on brokers 1 and 2, and 1 on 2 and 3.
     #[arg(long)]
     pub replica_assignment: Option<String>,
     /// A setting of the new topic; may be repeated.
@@ -45,31 +45,31 @@ pub struct TopicsArguments {
     /// With --zookeeper and --alter: a setting of the topic to remove; may be repeated.
     #[arg(long, value_name = "KEY", hide = true)]
     pub delete_config: Vec<String>,
-    /// Creating a topic that exists is fine.
+    /// With --create, succeed if the topic already exists.
     #[arg(long)]
     pub if_not_exists: bool,
-    /// Describing, altering or deleting a topic that does not exist is fine.
+    /// With --describe, --alter or --delete, succeed if the topic does not exist.
     #[arg(long)]
     pub if_exists: bool,
-    /// Leave out the brokers' own topics.
+    /// Exclude internal topics.
     #[arg(long)]
     pub exclude_internal: bool,
-    /// Only partitions with replicas that are not in sync.
+    /// Only under-replicated partitions.
     #[arg(long)]
     pub under_replicated_partitions: bool,
     /// Only partitions without a leader.
     #[arg(long)]
     pub unavailable_partitions: bool,
-    /// Only partitions with fewer replicas in sync than min.insync.replicas.
+    /// Only partitions whose ISR is smaller than min.insync.replicas.
     #[arg(long)]
     pub under_min_isr_partitions: bool,
-    /// Only partitions with just as many replicas in sync as min.insync.replicas.
+    /// Only partitions whose ISR size equals min.insync.replicas.
     #[arg(long)]
     pub at_min_isr_partitions: bool,
-    /// Only topics with settings of their own.
+    /// Only topics with configuration overrides.
     #[arg(long)]
     pub topics_with_overrides: bool,
-    /// Changes nothing in the output: all partitions are always shown.
+    /// Ignored: all partitions are always shown.
     #[arg(long)]
     pub partition_size_limit_per_response: Option<i32>,
 }

@@ -1,4 +1,4 @@
-//! `raftsman kafka-topics`: Kafka's flags, formats and words.
+//! `raftsman kafka-topics`: Kafka's flags, formats and output.
 
 mod arguments;
 mod describe;

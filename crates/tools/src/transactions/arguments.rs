@@ -18,10 +18,10 @@ pub struct TransactionsArguments {
 pub enum TransactionsCommand {
     /// List transactional ids.
     List {
-        /// Only transactions that run longer than so many milliseconds.
+        /// Only transactions that run longer than this many milliseconds.
         #[arg(long, value_name = "MS", allow_negative_numbers = true)]
         duration_filter: Option<i64>,
-        /// Only ids that match.
+        /// Only transactional IDs that match this regular expression.
         #[arg(long, value_name = "REGEX")]
         transactional_id_pattern: Option<String>,
     },
@@ -31,7 +31,7 @@ pub enum TransactionsCommand {
         #[arg(long, value_name = "ID")]
         transactional_id: String,
     },
-    /// Show the producers that a partition's log knows.
+    /// Show the active producers of a partition.
     DescribeProducers {
         /// The topic.
         #[arg(long)]
@@ -47,7 +47,7 @@ pub enum TransactionsCommand {
     FindHanging(FindHanging),
     /// Abort a hanging transaction.
     Abort(Abort),
-    /// End the open transaction of an id and shut its producer out.
+    /// Terminate the open transaction of a transactional ID and fence its producer.
     #[command(name = "forceTerminateTransaction", alias = "force-terminate")]
     ForceTerminate {
         /// The transactional id.
@@ -59,16 +59,16 @@ pub enum TransactionsCommand {
 /// Where to look for hanging transactions.
 #[derive(Debug, Clone, Default, Args)]
 pub struct FindHanging {
-    /// In the replicas of this broker.
+    /// Search the replicas of this broker.
     #[arg(long, value_name = "ID")]
     pub broker_id: Option<i32>,
-    /// How long a transaction may take, in minutes: what is open longer hangs.
+    /// Minutes after which an open transaction is considered hanging.
     #[arg(long, value_name = "MINUTES", default_value_t = 15)]
     pub max_transaction_timeout: i64,
-    /// In this topic.
+    /// Search this topic.
     #[arg(long)]
     pub topic: Option<String>,
-    /// In this partition of the topic.
+    /// Search this partition of the topic.
     #[arg(long)]
     pub partition: Option<i32>,
 }
@@ -82,7 +82,7 @@ pub struct Abort {
     /// The partition.
     #[arg(long)]
     pub partition: i32,
-    /// Where the transaction starts.
+    /// First offset of the transaction.
     #[arg(long, value_name = "OFFSET")]
     pub start_offset: Option<i64>,
     /// The producer, for brokers before Kafka 3.0.

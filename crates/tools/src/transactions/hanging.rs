@@ -1,5 +1,5 @@
 //! `find-hanging`: transactions that are open in a partition's log, though their coordinator has
-//! forgotten them. They keep consumers with `read_committed` from going on.
+//! forgotten them. They block `read_committed` consumers.
 
 use std::collections::BTreeMap;
 

@@ -18,7 +18,7 @@ const POLL: Duration = Duration::from_millis(200);
 /// `raftsman kafka-verifiable-consumer`.
 #[derive(Debug, Args)]
 pub struct VerifiableConsumerArguments {
-    /// The cluster, host:port with commas between.
+    /// Brokers to connect to, as a comma-separated list of host:port.
     #[arg(long, value_name = "HOST:PORT", value_parser = crate::kafka::servers, alias = "broker-list")]
     bootstrap_server: String,
     /// The topic to read.
@@ -27,22 +27,22 @@ pub struct VerifiableConsumerArguments {
     /// The consumer group.
     #[arg(long)]
     group_id: String,
-    /// The member's name, where it keeps its partitions over a restart.
+    /// Instance ID for static group membership.
     #[arg(long)]
     group_instance_id: Option<String>,
-    /// How many records to read; -1 goes on until a signal comes.
+    /// How many records to read; -1 runs until interrupted.
     #[arg(long, default_value_t = -1, allow_negative_numbers = true)]
     max_messages: i64,
-    /// Milliseconds without a heartbeat after which the group goes on without this member.
+    /// Milliseconds without a heartbeat after which the group removes this member.
     #[arg(long, value_name = "MS")]
     session_timeout: Option<u64>,
-    /// Prints each record, too.
+    /// Print each record, too.
     #[arg(long)]
     verbose: bool,
-    /// Commits now and then, instead of after each batch of records.
+    /// Commit periodically instead of after each batch of records.
     #[arg(long)]
     enable_autocommit: bool,
-    /// Where to begin if the group has not read before: earliest, latest or none.
+    /// Where to start if the group has no committed offset: earliest, latest or none.
     #[arg(long, default_value = "earliest")]
     reset_policy: String,
     /// The protocol of the group: classic, which is the default, or consumer.

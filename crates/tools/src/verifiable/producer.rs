@@ -22,28 +22,28 @@ const UNSETTLED: usize = 10_000;
 /// `raftsman kafka-verifiable-producer`.
 #[derive(Debug, Args)]
 pub struct VerifiableProducerArguments {
-    /// The cluster, host:port with commas between.
+    /// Brokers to connect to, as a comma-separated list of host:port.
     #[arg(long, value_name = "HOST:PORT", value_parser = crate::kafka::servers, alias = "broker-list")]
     bootstrap_server: String,
     /// The topic to write to.
     #[arg(long)]
     topic: String,
-    /// How many records to send; -1 goes on until a signal comes.
+    /// How many records to send; -1 runs until interrupted.
     #[arg(long, default_value_t = -1, allow_negative_numbers = true)]
     max_messages: i64,
-    /// Records in a second, about; -1 for as many as possible.
+    /// Approximate records per second; -1 for no limit.
     #[arg(long, default_value_t = -1.0, allow_negative_numbers = true)]
     throughput: f64,
-    /// Whose acknowledgement a record needs: 0, 1, or by default all (-1).
+    /// Required acks: 0, 1 or -1 (all, the default).
     #[arg(long, allow_hyphen_values = true)]
     acks: Option<String>,
-    /// The time of the first record, in milliseconds since 1970; each further one is later by one.
+    /// Unix timestamp of the first record in milliseconds; incremented by one per record.
     #[arg(long, default_value_t = -1, allow_negative_numbers = true, value_name = "MS")]
     message_create_time: i64,
-    /// A number that stands before each value, with a dot between.
+    /// Integer prefix for each value, followed by a dot.
     #[arg(long)]
     value_prefix: Option<i64>,
-    /// Gives records the keys from 0 to below this, over and over.
+    /// Cycle through keys from 0 up to, but excluding, this number.
     #[arg(long)]
     repeating_keys: Option<u64>,
     /// A file with properties of the producer.

@@ -25,7 +25,7 @@ pub struct ClusterSettings {
     /// `controller.quota.window.*`.
     pub quota_window: Window,
     /// The users that a new cluster starts with. They are ignored once it is formed.
-    pub first_users: ScramUsers,
+    pub initial_users: ScramUsers,
     pub tokens: TokenSettings,
     /// All settings of the file by Kafka's keys. Topic settings are checked together with them.
     pub file: StaticSettings,
@@ -43,7 +43,7 @@ impl Default for ClusterSettings {
             delete_topic: true,
             deleted_topic_retention_ms: 3_600_000,
             quota_window: Window::default(),
-            first_users: ScramUsers::new(),
+            initial_users: ScramUsers::new(),
             tokens: TokenSettings::default(),
             file: StaticSettings::new(),
         }

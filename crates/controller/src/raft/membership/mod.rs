@@ -7,10 +7,10 @@
 
 pub(super) mod changes;
 mod features;
-mod first_users;
 mod formation;
 #[cfg(test)]
 mod formation_tests;
+mod initial_users;
 mod leaderless;
 mod majority;
 mod node_ids;

@@ -13,7 +13,7 @@ use super::{listing, outcome, parse};
 use crate::console::Shared;
 use crate::console::answer::{Answer, Failure, Json};
 use crate::console::query::Query;
-use crate::console::visitor::Visitor;
+use crate::console::user::ConsoleUser;
 
 /// ACLs in one change.
 const CHANGED: usize = 1_000;
@@ -95,7 +95,7 @@ fn operations() -> Value {
 }
 
 /// All rules, or those that apply to the parameter `topic`.
-pub(crate) async fn list(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn list(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
     let topic = query.get("topic");
     let filter = DeleteAclsFilter {
         resource_type_filter: topic.map_or(AclFilter::ANY, |_| ResourceType::Topic.code()),
@@ -107,7 +107,7 @@ pub(crate) async fn list(State(console): State<Shared>, visitor: Visitor, query:
         permission_type: AclFilter::ANY,
     };
     let settings = console.authorizer.settings();
-    let acls = if settings.is_some() { visitor.client.describe_acls(filter).await? } else { Vec::new() };
+    let acls = if settings.is_some() { user.client.describe_acls(filter).await? } else { Vec::new() };
     let mut view = listing(rules_of(&acls).map(|rule| json!(rule)), &query);
     view["authorizer"] =
         settings.map(|it| json!({ "onlyLogs": it.only_logs, "allowsIfNoAcl": it.allows_if_no_acl })).into();
@@ -115,16 +115,16 @@ pub(crate) async fn list(State(console): State<Shared>, visitor: Visitor, query:
     Ok(Json(view))
 }
 
-pub(crate) async fn create(visitor: Visitor, body: Body) -> Answer {
+pub(crate) async fn create(user: ConsoleUser, body: Body) -> Answer {
     let acls = acls_of(parse(body).await?)?;
     if let Some(acl) = acls.iter().find(|acl| !Acl::is_valid_host(&acl.host)) {
         let remedy = "give an IP address, a network such as 10.0.0.0/8, or *";
         return Err(Failure::bad_request(format!("the host {:?} would match no client: {remedy}", acl.host.as_str())));
     }
-    outcome(visitor.client.create_acls(acls).await)
+    outcome(user.client.create_acls(acls).await)
 }
 
-pub(crate) async fn delete(visitor: Visitor, body: Body) -> Answer {
+pub(crate) async fn delete(user: ConsoleUser, body: Body) -> Answer {
     let exactly = |acl: AclCreation| DeleteAclsFilter {
         resource_type_filter: acl.resource_type,
         resource_name_filter: Some(acl.resource_name),
@@ -135,7 +135,7 @@ pub(crate) async fn delete(visitor: Visitor, body: Body) -> Answer {
         permission_type: acl.permission_type,
     };
     let filters = acls_of(parse(body).await?)?.into_iter().map(exactly).collect();
-    match visitor.client.delete_acls(filters).await {
+    match user.client.delete_acls(filters).await {
         Ok(0) => Err(Failure::not_found("there is no such ACL; it may have been deleted")),
         deleted => outcome(deleted.map(drop)),
     }

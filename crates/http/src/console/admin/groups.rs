@@ -15,7 +15,7 @@ use super::{outcome, parse};
 use crate::console::answer::{Answer, Failure, Json};
 use crate::console::group::{self, Kind};
 use crate::console::query::Query;
-use crate::console::visitor::Visitor;
+use crate::console::user::ConsoleUser;
 use crate::console::{Shared, topics};
 
 /// Partitions in one preview. Their offsets fit into one body.
@@ -41,14 +41,14 @@ fn target(query: &Query) -> Result<ResetTo, Failure> {
 /// The partitions of `topic`, or else all with an offset. `partition` selects one number of them.
 fn chosen(
     console: &Shared,
-    visitor: &Visitor,
+    user: &ConsoleUser,
     query: &Query,
     current: &Offsets,
 ) -> Result<Vec<TopicPartition>, Failure> {
     let mut partitions: Vec<TopicPartition> = match query.get("topic") {
         None => current.keys().cloned().collect(),
         Some(name) => {
-            console.authorize(&visitor.caller, Operation::Describe, Resource::Topic(name))?;
+            console.authorize(&user.caller, Operation::Describe, Resource::Topic(name))?;
             let image = console.metadata.load();
             let topic = topics::find(&image, name)?;
             topic.partitions.keys().map(|&partition| TopicPartition { topic: topic.name.clone(), partition }).collect()
@@ -67,13 +67,13 @@ fn chosen(
 }
 
 /// Shows where a reset would move the offsets.
-pub(crate) async fn preview(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn preview(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
     let (name, to) = (query.need("name")?, target(&query)?);
-    let kind = Kind::look_up(&visitor.client, name).await?;
-    let group = group::ask(visitor.client.clone(), name.to_owned(), kind).await?;
+    let kind = Kind::look_up(&user.client, name).await?;
+    let group = group::ask(user.client.clone(), name.to_owned(), kind).await?;
     let current: Offsets = group.committed.into_iter().map(|(at, committed)| (at, committed.offset)).collect();
-    let partitions = chosen(&console, &visitor, &query, &current)?;
-    let plan = visitor.client.plan_reset(partitions, to, &current).await.map_err(|error| match error {
+    let partitions = chosen(&console, &user, &query, &current)?;
+    let plan = user.client.plan_reset(partitions, to, &current).await.map_err(|error| match error {
         PlanError::Client(error) => error.into(),
         PlanError::NothingToShift(_) => Failure::bad_request(error.to_string()),
     })?;
@@ -101,14 +101,14 @@ struct NewOffset {
 }
 
 /// Commits offsets. The body is the answer of [`preview`].
-pub(crate) async fn reset(State(console): State<Shared>, visitor: Visitor, query: Query, body: Body) -> Answer {
+pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> Answer {
     let (name, Reset { offsets }) = (query.need("name")?, parse(body).await?);
     if offsets.is_empty() || offsets.iter().any(|new| new.offset < 0) {
         return Err(Failure::bad_request("a reset needs offsets, and none may be negative"));
     }
     // The coordinator would commit the other offsets, and leave the reset half done.
     for topic in offsets.iter().map(|new| new.topic.as_str()).collect::<BTreeSet<_>>() {
-        console.authorize(&visitor.caller, Operation::Read, Resource::Topic(topic))?;
+        console.authorize(&user.caller, Operation::Read, Resource::Topic(topic))?;
     }
     let image = console.metadata.load();
     for NewOffset { topic, partition, .. } in &offsets {
@@ -118,12 +118,12 @@ pub(crate) async fn reset(State(console): State<Shared>, visitor: Visitor, query
     }
     let entry = |new: NewOffset| (TopicPartition { topic: new.topic.into(), partition: new.partition }, new.offset);
     let offsets: Offsets = offsets.into_iter().map(entry).collect();
-    outcome(match Kind::look_up(&visitor.client, name).await? {
-        Kind::Share => visitor.client.alter_share_offsets(name, &offsets).await,
-        Kind::Consumer | Kind::Streams => visitor.client.alter_offsets(name, &offsets).await,
+    outcome(match Kind::look_up(&user.client, name).await? {
+        Kind::Share => user.client.alter_share_offsets(name, &offsets).await,
+        Kind::Consumer | Kind::Streams => user.client.alter_offsets(name, &offsets).await,
     })
 }
 
-pub(crate) async fn delete(visitor: Visitor, query: Query) -> Answer {
-    outcome(visitor.client.delete_group(query.need("name")?).await)
+pub(crate) async fn delete(user: ConsoleUser, query: Query) -> Answer {
+    outcome(user.client.delete_group(query.need("name")?).await)
 }

@@ -10,10 +10,10 @@ use serde_json::json;
 use super::{listing, outcome, parse};
 use crate::console::answer::{Answer, Json};
 use crate::console::query::Query;
-use crate::console::visitor::Visitor;
+use crate::console::user::ConsoleUser;
 
-pub(crate) async fn list(visitor: Visitor, query: Query) -> Answer {
-    let quotas = visitor.client.describe_quotas(&[]).await?.into_iter();
+pub(crate) async fn list(user: ConsoleUser, query: Query) -> Answer {
+    let quotas = user.client.describe_quotas(&[]).await?.into_iter();
     Ok(Json(listing(quotas.map(|(entity, limits)| json!({ "entity": entity, "limits": limits })), &query)))
 }
 
@@ -25,8 +25,8 @@ struct Change {
     limits: BTreeMap<String, Option<f64>>,
 }
 
-pub(crate) async fn change(visitor: Visitor, body: Body) -> Answer {
+pub(crate) async fn change(user: ConsoleUser, body: Body) -> Answer {
     let Change { entity, limits } = parse(body).await?;
     let limits: Vec<_> = limits.iter().map(|(key, limit)| (key.as_str(), *limit)).collect();
-    outcome(visitor.client.alter_quotas(&entity, &limits).await)
+    outcome(user.client.alter_quotas(&entity, &limits).await)
 }

@@ -15,7 +15,7 @@ use crate::console::Shared;
 use crate::console::answer::{Answer, Failure};
 use crate::console::query::Query;
 use crate::console::topics::find;
-use crate::console::visitor::Visitor;
+use crate::console::user::ConsoleUser;
 
 /// How long an answer waits until this node knows of a new topic.
 const CATCHING_UP: Duration = Duration::from_secs(2);
@@ -32,11 +32,11 @@ struct Creation {
     settings: BTreeMap<String, String>,
 }
 
-pub(crate) async fn create(State(console): State<Shared>, visitor: Visitor, query: Query, body: Body) -> Answer {
+pub(crate) async fn create(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> Answer {
     let Creation { partitions, replicas, settings } = parse(body).await?;
     let name = query.need("name")?.to_owned();
     let topic = NewTopic { name, partitions, replication_factor: replicas, configs: settings, ..NewTopic::default() };
-    let created = outcome(visitor.client.create_topic(&topic, false).await)?;
+    let created = outcome(user.client.create_topic(&topic, false).await)?;
     // Another broker may have taken the request, and the page opens the topic at this one.
     let deadline = Instant::now() + CATCHING_UP;
     loop {
@@ -50,7 +50,7 @@ pub(crate) async fn create(State(console): State<Shared>, visitor: Visitor, quer
 }
 
 /// The body has a value for each setting to change; `null` restores the default.
-pub(crate) async fn configure(visitor: Visitor, query: Query, body: Body) -> Answer {
+pub(crate) async fn configure(user: ConsoleUser, query: Query, body: Body) -> Answer {
     let settings: BTreeMap<String, Option<String>> = parse(body).await?;
     let change = |(name, value)| match value {
         Some(value) => ConfigChange::Set(name, value),
@@ -58,7 +58,7 @@ pub(crate) async fn configure(visitor: Visitor, query: Query, body: Body) -> Ans
     };
     let changes: Vec<ConfigChange> = settings.into_iter().map(change).collect();
     let topic = ConfigResource { kind: ResourceKind::Topic, name: query.need("name")?.to_owned() };
-    outcome(visitor.client.alter_configs(&topic, &changes).await)
+    outcome(user.client.alter_configs(&topic, &changes).await)
 }
 
 #[derive(Deserialize)]
@@ -67,9 +67,9 @@ struct Growth {
     total: i32,
 }
 
-pub(crate) async fn add_partitions(visitor: Visitor, query: Query, body: Body) -> Answer {
+pub(crate) async fn add_partitions(user: ConsoleUser, query: Query, body: Body) -> Answer {
     let Growth { total } = parse(body).await?;
-    outcome(visitor.client.create_partitions(query.need("name")?, total).await)
+    outcome(user.client.create_partitions(query.need("name")?, total).await)
 }
 
 #[derive(Deserialize)]
@@ -83,7 +83,7 @@ struct Truncation {
 
 pub(crate) async fn delete_records(
     State(console): State<Shared>,
-    visitor: Visitor,
+    user: ConsoleUser,
     query: Query,
     body: Body,
 ) -> Answer {
@@ -96,7 +96,7 @@ pub(crate) async fn delete_records(
     let chosen: Vec<i32> = partition.map_or_else(|| topic.partitions.keys().copied().collect(), |one| vec![one]);
     let cut = |partition| (TopicPartition { topic: topic.name.clone(), partition }, before.unwrap_or(ALL_RECORDS));
     let offsets: Offsets = chosen.into_iter().map(cut).collect();
-    let result = visitor.client.delete_records(&offsets).await.into_values().try_for_each(|result| result.map(drop));
+    let result = user.client.delete_records(&offsets).await.into_values().try_for_each(|result| result.map(drop));
     match result.as_ref().err().and_then(|error| error.code()) {
         Some(ErrorCode::OffsetOutOfRange) => Err(Failure::bad_request("the offset is beyond the end of the partition")),
         Some(ErrorCode::PolicyViolation) => {
@@ -106,6 +106,6 @@ pub(crate) async fn delete_records(
     }
 }
 
-pub(crate) async fn delete(visitor: Visitor, query: Query) -> Answer {
-    outcome(visitor.client.delete_topic(query.need("name")?).await)
+pub(crate) async fn delete(user: ConsoleUser, query: Query) -> Answer {
+    outcome(user.client.delete_topic(query.need("name")?).await)
 }

@@ -9,14 +9,14 @@ use serde_json::{Value, json};
 use super::{listing, outcome, parse};
 use crate::console::answer::{Answer, Failure, Json};
 use crate::console::query::Query;
-use crate::console::visitor::Visitor;
+use crate::console::user::ConsoleUser;
 
 /// Longer passwords might not fit into a login.
 const PASSWORD_BYTES: usize = 1024;
 
-pub(crate) async fn list(visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn list(user: ConsoleUser, query: Query) -> Answer {
     let mut rows = Vec::new();
-    for (name, credentials) in visitor.client.describe_scram(&[]).await? {
+    for (name, credentials) in user.client.describe_scram(&[]).await? {
         let mechanisms = credentials?.into_iter().filter_map(|it| ScramMechanism::from_code(it.mechanism));
         rows.push(json!({ "name": name, "mechanisms": mechanisms.map(ScramMechanism::name).collect::<Value>() }));
     }
@@ -34,7 +34,7 @@ struct NewPassword {
 }
 
 /// Creates the user `name`, or replaces the user's password.
-pub(crate) async fn set_password(visitor: Visitor, query: Query, body: Body) -> Answer {
+pub(crate) async fn set_password(user: ConsoleUser, query: Query, body: Body) -> Answer {
     let name = query.need("name")?;
     // The parser's message could quote the password.
     let unreadable = |_| Failure::bad_request(r#"a user is {"password": "...", "mechanisms": ["SCRAM-SHA-512"]}"#);
@@ -46,16 +46,16 @@ pub(crate) async fn set_password(visitor: Visitor, query: Query, body: Body) -> 
     if password.len() > PASSWORD_BYTES {
         return Err(Failure::bad_request(format!("a password has at most {PASSWORD_BYTES} bytes")));
     }
-    if is_new && !visitor.client.scram_of(name).await?.is_empty() {
+    if is_new && !user.client.scram_of(name).await?.is_empty() {
         let message = format!("the user {name:?} exists: choose another name, or change that user's password");
         return Err(Failure::new(StatusCode::CONFLICT, message));
     }
-    outcome(visitor.client.replace_scram(name, &mechanisms, &password).await)
+    outcome(user.client.replace_scram(name, &mechanisms, &password).await)
 }
 
-pub(crate) async fn delete(visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn delete(user: ConsoleUser, query: Query) -> Answer {
     let name = query.need("name")?;
-    match visitor.client.delete_user(name).await {
+    match user.client.delete_user(name).await {
         Ok(false) => Err(Failure::not_found(format!("there is no user {name:?} with a SCRAM password"))),
         deleted => outcome(deleted.map(drop)),
     }

@@ -1,4 +1,4 @@
-// The login of a closed cluster's console.
+// The login of a secured cluster's console.
 
 import { h, update } from './dom.js';
 import { sentence } from './pieces.js';

@@ -27,7 +27,7 @@ use super::answer::{Answer, Failure, Json};
 use super::query::Query;
 use super::schemas::{Decoder, Schemas};
 use super::topics;
-use super::visitor::Visitor;
+use super::user::ConsoleUser;
 use filter::Filter;
 use scan::{Direction, Scan, Search};
 pub(crate) use single::{part, record};
@@ -129,7 +129,7 @@ fn cursor(scans: &[Scan], direction: Direction) -> String {
 }
 
 /// A part of a search.
-pub(crate) async fn records(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+pub(crate) async fn records(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
     let name = query.need("topic")?;
     let partitions = partitions(&console, name, query.number("partition")?)?;
     let start = Start::of(&query)?;
@@ -140,7 +140,7 @@ pub(crate) async fn records(State(console): State<Shared>, visitor: Visitor, que
         read_committed: query.get("isolation") != Some("uncommitted"),
         slice: SLICE,
     };
-    let (client, schemas) = (&visitor.client, Schemas::of(&console, &visitor));
+    let (client, schemas) = (&user.client, Schemas::of(&console, &user));
     if query.get("tail").is_some() {
         let _turn = Turns::take(&console.turns.tails).await?;
         return tail(client, schemas, partitions, start, &search).await;

@@ -17,21 +17,21 @@ use crate::console::Shared;
 use crate::console::answer::{Answer, Failure, Json};
 use crate::console::query::Query;
 use crate::console::schemas::{Decoder, Reading, Schemas};
-use crate::console::visitor::Visitor;
+use crate::console::user::ConsoleUser;
 use crate::unread;
 
-pub(crate) async fn record(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
-    let (record, status) = find(&console, &visitor, &query).await?;
-    let decoder = Decoder::new(Schemas::of(&console, &visitor));
+pub(crate) async fn record(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+    let (record, status) = find(&console, &user, &query).await?;
+    let decoder = Decoder::new(Schemas::of(&console, &user));
     decoder.prepare(&record).await;
     Ok(Json(view::whole(&record, status, &decoder)))
 }
 
 /// All bytes of a `part`: `key`, `value`, or a header by its position. With `decoded`, all of the
 /// JSON that a schema makes of a key or value.
-pub(crate) async fn part(State(console): State<Shared>, visitor: Visitor, query: Query) -> Result<Response, Failure> {
+pub(crate) async fn part(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Result<Response, Failure> {
     let name = query.need("part")?;
-    let (record, _) = find(&console, &visitor, &query).await?;
+    let (record, _) = find(&console, &user, &query).await?;
     let (bytes, part) = match name {
         "key" => (record.key.clone(), Some(Part::Key)),
         "value" => (record.value.clone(), Some(Part::Value)),
@@ -39,7 +39,7 @@ pub(crate) async fn part(State(console): State<Shared>, visitor: Visitor, query:
     };
     let mut bytes = bytes.ok_or_else(|| Failure::not_found(format!("the record has no part {name:?}")))?;
     if query.get("decoded").is_some() {
-        let decoder = Decoder::new(Schemas::of(&console, &visitor));
+        let decoder = Decoder::new(Schemas::of(&console, &user));
         decoder.prepare(&record).await;
         let refusal = |why| Failure::new(StatusCode::UNPROCESSABLE_ENTITY, format!("it is not decoded: {why}"));
         bytes = match part.map_or(Reading::Plain, |part| decoder.read(&record, part)) {
@@ -52,7 +52,7 @@ pub(crate) async fn part(State(console): State<Shared>, visitor: Visitor, query:
     Ok(([(CONTENT_TYPE, "application/octet-stream"), (CACHE_CONTROL, "no-store")], bytes).into_response())
 }
 
-async fn find(console: &Shared, visitor: &Visitor, query: &Query) -> Result<(ConsumerRecord, Status), Failure> {
+async fn find(console: &Shared, user: &ConsoleUser, query: &Query) -> Result<(ConsumerRecord, Status), Failure> {
     let missing = |name: &str| Failure::bad_request(format!("the parameter {name} is missing"));
     let partition = query.number("partition")?.ok_or_else(|| missing("partition"))?;
     let offset: i64 = query.number("offset")?.ok_or_else(|| missing("offset"))?;
@@ -61,7 +61,7 @@ async fn find(console: &Shared, visitor: &Visitor, query: &Query) -> Result<(Con
     // Of the batches, only the one with the record is read. Most records are committed.
     for read_committed in [true, false] {
         let request = ReadRequest { from: offset.max(0), max_bytes: 1, max_wait: Duration::ZERO, read_committed };
-        let records = match read::piece(&visitor.client, &at, request).await {
+        let records = match read::piece(&user.client, &at, request).await {
             Ok(piece) => piece.records,
             Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => break,
             Err(error) => return Err(error.into()),

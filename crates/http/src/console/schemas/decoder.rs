@@ -7,8 +7,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_client::ConsumerRecord;
 use raftsman_schemas::Schema;
-use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Strategy, Unframed};
-use raftsman_schemas::registry::{Registry, Version};
+use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Unframed};
+use raftsman_schemas::registry::{Registry, Subject, Version};
+use raftsman_types::SubjectNameStrategy;
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
@@ -74,7 +75,7 @@ impl<'a> Decoder<'a> {
     }
 
     fn is_certain(&self, record: &ConsumerRecord, part: Part, id: SchemaId) -> bool {
-        let near = Strategy::TopicName.subject(&record.topic, part, || None).unwrap_or_default();
+        let near = Subject::of_record(SubjectNameStrategy::TopicName, &record.topic, part, || None).unwrap_or_default();
         self.current.as_ref().is_some_and(|copy| !copy.guesses_context(id, &near))
             && self.look_up(record, part, id).is_some()
     }
@@ -113,7 +114,7 @@ impl<'a> Decoder<'a> {
     fn look_up(&self, record: &ConsumerRecord, part: Part, id: SchemaId) -> Lookup {
         let registry = self.fresh.get().and_then(|fresh| fresh.as_ref().ok()).or(self.current.as_ref())?;
         let find = || {
-            let near = Strategy::TopicName.subject(&record.topic, part, || None)?;
+            let near = Subject::of_record(SubjectNameStrategy::TopicName, &record.topic, part, || None)?;
             let version = registry.find(id, &near, |subject| self.schemas.may_read(subject))?;
             let usable = |schema| Arc::new(Usable { version: version.clone(), schema });
             Some(self.schemas.parse(registry, version).map(usable))

@@ -23,7 +23,7 @@ use tokio::time::timeout;
 use super::Shared;
 use super::answer::{Answer, Failure, Json};
 use super::query::Query;
-use super::visitor::Visitor;
+use super::user::ConsoleUser;
 pub(crate) use decoder::{Decoder, Reading};
 
 /// Subjects in one answer, and versions of one subject.
@@ -82,8 +82,8 @@ pub(crate) struct WithSchema {
 }
 
 impl<'a> Schemas<'a> {
-    pub fn of(console: &'a Shared, visitor: &'a Visitor) -> Schemas<'a> {
-        Schemas { source: &*console.schemas, caller: &visitor.caller }
+    pub fn of(console: &'a Shared, user: &'a ConsoleUser) -> Schemas<'a> {
+        Schemas { source: &*console.schemas, caller: &user.caller }
     }
 
     fn may_read(self, subject: &Subject) -> bool {
@@ -108,7 +108,7 @@ impl<'a> Schemas<'a> {
             .map_err(|why| format!("version {} of {} cannot be used: {why}", version.number, version.subject))
     }
 
-    /// Runs work on another thread, because large schemas would hold up all other visitors. The
+    /// Runs work on another thread, because large schemas would hold up all other users. The
     /// work keeps its turn even if its request is dropped.
     async fn compute<T: Send + 'static>(
         self,
@@ -233,13 +233,13 @@ pub(super) fn summary(version: &Version) -> Value {
 }
 
 /// The subjects whose names contain `find`, each with its newest version.
-pub(crate) async fn subjects(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
-    Schemas::of(&console, &visitor).list(query.get("find").unwrap_or_default()).await
+pub(crate) async fn subjects(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+    Schemas::of(&console, &user).list(query.get("find").unwrap_or_default()).await
 }
 
 /// A subject with one `version`, and with another one to `compare` it with.
-pub(crate) async fn subject(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
-    Schemas::of(&console, &visitor).show(&query).await
+pub(crate) async fn subject(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+    Schemas::of(&console, &user).show(&query).await
 }
 
 #[cfg(test)]

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_broker::schemas::RestRequest;
-use raftsman_schemas::registry::wire::{self, Part, SchemaId, Strategy};
+use raftsman_schemas::registry::wire::{self, Part, SchemaId};
 use raftsman_schemas::registry::{Registry, Subject, Version};
 use raftsman_schemas::{Format, Schema};
+use raftsman_types::SubjectNameStrategy;
 use serde_json::{Value, json};
 
 use crate::proxy::answer::Failure;
@@ -24,7 +25,7 @@ const REGISTRY_FAILED: u16 = 40801;
 pub(super) struct Choice {
     pub format: Option<DataFormat>,
     pub subject: Option<String>,
-    pub strategy: Strategy,
+    pub strategy: SubjectNameStrategy,
     pub id: Option<i32>,
     pub version: Option<i32>,
     pub text: Option<String>,
@@ -82,12 +83,12 @@ fn subject(topic: &str, part: Part, choice: &Choice, text: Option<(Format, &str)
         return Ok(Subject::new(subject));
     }
     // An id is found under any subject.
-    let strategy = if choice.id.is_some() { Strategy::TopicName } else { choice.strategy };
-    let text = text.filter(|_| strategy != Strategy::TopicName);
+    let strategy = if choice.id.is_some() { SubjectNameStrategy::TopicName } else { choice.strategy };
+    let text = text.filter(|_| strategy != SubjectNameStrategy::TopicName);
     let schema = text.map(|(format, text)| Schema::parse(format, text, &[])).transpose();
     let schema = schema.map_err(|why| Failure::new(INVALID_SCHEMA, format!("the schema is invalid: {why}")))?;
     // In Protobuf, this payload means the first message.
-    (strategy.subject(topic, part, || schema?.record_name(&[0])))
+    Subject::of_record(strategy, topic, part, || schema?.record_name(&[0]))
         .ok_or_else(|| Failure::new(422, "this subject_name_strategy needs a schema with a name: name the subject"))
 }
 

@@ -10,7 +10,8 @@ use axum::response::Response;
 use bytes::Bytes;
 use chrono::{DateTime, SecondsFormat, Utc};
 use raftsman_client::{Delivery, ProducerRecord};
-use raftsman_schemas::registry::wire::{Part, Strategy};
+use raftsman_schemas::registry::wire::Part;
+use raftsman_types::SubjectNameStrategy;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -35,10 +36,10 @@ const UNREAD_LINES: usize = 20_000;
 const LINE_BYTES: usize = 768;
 /// How long a stream keeps its schemas and partitions before it looks them up again.
 const REFRESH: Duration = Duration::from_secs(1);
-const STRATEGIES: [(&str, Strategy); 3] = [
-    ("TOPIC_NAME", Strategy::TopicName),
-    ("RECORD_NAME", Strategy::RecordName),
-    ("TOPIC_RECORD_NAME", Strategy::TopicRecordName),
+const STRATEGIES: [(&str, SubjectNameStrategy); 3] = [
+    ("TOPIC_NAME", SubjectNameStrategy::TopicName),
+    ("RECORD_NAME", SubjectNameStrategy::RecordName),
+    ("TOPIC_RECORD_NAME", SubjectNameStrategy::TopicRecordName),
 ];
 
 /// A record that the producer has, and its answer without the offset.

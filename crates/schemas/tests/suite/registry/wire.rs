@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use md5::{Digest, Md5};
-use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Strategy, Unframed, frame};
+use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Unframed, frame};
 use raftsman_schemas::registry::{Guid, Subject};
+use raftsman_types::SubjectNameStrategy;
 
 use super::rig::Rig;
 
@@ -31,11 +32,14 @@ fn strategies_name_the_subject() {
         ("RecordNameStrategy", Part::Key, "shop.Order"),
         ("TopicRecordNameStrategy", Part::Value, "orders-shop.Order"),
     ] {
-        let strategy = Strategy::from_name(name).unwrap();
-        assert_eq!(strategy.subject("orders", part, || Some("shop.Order".into())), Some(Subject::new(subject)));
+        let strategy = SubjectNameStrategy::from_name(name).unwrap();
+        assert_eq!(
+            Subject::of_record(strategy, "orders", part, || Some("shop.Order".into())),
+            Some(Subject::new(subject))
+        );
     }
-    assert_eq!(Strategy::RecordName.subject("orders", Part::Key, || None), None);
-    assert_eq!(Strategy::from_name("my.TopicNameStrategy"), None);
+    assert_eq!(Subject::of_record(SubjectNameStrategy::RecordName, "orders", Part::Key, || None), None);
+    assert_eq!(SubjectNameStrategy::from_name("my.TopicNameStrategy"), None);
 }
 
 #[test]

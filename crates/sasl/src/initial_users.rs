@@ -16,23 +16,23 @@ const KEYS: [&str; 7] = ["name", "password", "saltedpassword", "salt", "iteratio
 
 /// A user that a new cluster starts with.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FirstUser {
+pub struct InitialUser {
     pub name: String,
     pub mechanism: ScramMechanism,
     pub credential: ScramCredential,
 }
 
-impl FirstUser {
+impl InitialUser {
     /// Reads users with commas, semicolons or white space between them, and hashes their passwords.
     ///
     /// # Errors
     /// A sentence that says what is wrong.
-    pub fn parse_all(text: &str, random: &mut impl Rng) -> Result<Vec<FirstUser>, String> {
+    pub fn parse_all(text: &str, random: &mut impl Rng) -> Result<Vec<InitialUser>, String> {
         let mut users = Vec::new();
         let mut rest = after_separators(text);
         while !rest.is_empty() {
             let (mechanism, values, after) = split_first(rest)?;
-            users.push(FirstUser::of(mechanism, &values, random)?);
+            users.push(InitialUser::of(mechanism, &values, random)?);
             rest = after_separators(after);
         }
         Ok(users)
@@ -48,7 +48,7 @@ impl FirstUser {
         )
     }
 
-    fn of(mechanism: ScramMechanism, values: &Values<'_>, random: &mut impl Rng) -> Result<FirstUser, String> {
+    fn of(mechanism: ScramMechanism, values: &Values<'_>, random: &mut impl Rng) -> Result<InitialUser, String> {
         let name = *values.get("name").filter(|name| !name.is_empty()).ok_or("You must supply 'name' to add-scram")?;
         let (least, most) = SCRAM_ITERATIONS.into_inner();
         let iterations = values.get("iterations").map_or(Some(least), |text| text.trim().parse().ok());
@@ -76,7 +76,7 @@ impl FirstUser {
             }
             (None, _, _, None) => return Err("You must supply 'salt' with 'saltedpassword' to add-scram".to_owned()),
         };
-        Ok(FirstUser { name: name.to_owned(), mechanism, credential })
+        Ok(InitialUser { name: name.to_owned(), mechanism, credential })
     }
 }
 
@@ -127,11 +127,11 @@ mod tests {
 
     use super::*;
 
-    fn parse(text: &str) -> Result<Vec<FirstUser>, String> {
-        FirstUser::parse_all(text, &mut StdRng::seed_from_u64(1))
+    fn parse(text: &str) -> Result<Vec<InitialUser>, String> {
+        InitialUser::parse_all(text, &mut StdRng::seed_from_u64(1))
     }
 
-    fn has_password(user: &FirstUser, password: &str) -> bool {
+    fn has_password(user: &InitialUser, password: &str) -> bool {
         let ScramCredential { salt, iterations, .. } = &user.credential;
         let salted = salt_password(user.mechanism, password.as_bytes(), salt, *iterations);
         scram_credential(user.mechanism, &salted, salt, *iterations) == user.credential

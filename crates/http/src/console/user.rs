@@ -20,30 +20,30 @@ use super::login::HasSession;
 /// The most users whose connections to brokers are kept.
 const CLIENTS_MAX: usize = 16;
 
-/// What handlers know of a request's user.
-pub(crate) struct Visitor {
+/// The user on whose behalf a console request runs.
+pub(crate) struct ConsoleUser {
     pub caller: Caller,
     pub has_session: bool,
-    /// Brokers judge its requests by the user's rights.
+    /// Brokers authorize this client's requests as the user.
     pub client: Client,
     console: Shared,
 }
 
-impl FromRequestParts<Shared> for Visitor {
+impl FromRequestParts<Shared> for ConsoleUser {
     type Rejection = Failure;
 
-    async fn from_request_parts(request: &mut Parts, console: &Shared) -> Result<Visitor, Failure> {
+    async fn from_request_parts(request: &mut Parts, console: &Shared) -> Result<ConsoleUser, Failure> {
         let unnamed = || Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "the connection has no principal");
         let caller = request.extensions.get::<Caller>().cloned().ok_or_else(unnamed)?;
         // The authorizer and the audit log of changes need the user. Otherwise all share one client.
         let user = (console.authorizer.is_configured() || console.may_write).then_some(&caller);
         let client = console.clients.of(console_client_id(console.broker_status.incarnation, user))?;
         let has_session = request.extensions.get::<HasSession>().is_some();
-        Ok(Visitor { caller, has_session, client, console: console.clone() })
+        Ok(ConsoleUser { caller, has_session, client, console: console.clone() })
     }
 }
 
-impl Visitor {
+impl ConsoleUser {
     /// For lists. A refusal is not logged.
     pub fn may_describe(&self, resource: Resource<'_>) -> bool {
         self.console.authorizer.permits(&self.console.metadata.load(), &self.caller, Operation::Describe, resource)
