@@ -22,8 +22,7 @@ const NO_ANSWER: u8 = 2;
 /// `raftsman schemas`.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Exit code: 0 on success, 1 if a schema is invalid or incompatible, 2 if the files or the registry could not be \
-     checked."
+    after_help = "Exit code: 0 on success, 1 if a check fails or the registry has no such schema, 2 on other errors."
 )]
 pub struct SchemasArguments {
     #[command(subcommand)]

@@ -254,6 +254,7 @@ impl AclsArguments {
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser;
 
     use super::*;
 
