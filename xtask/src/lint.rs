@@ -12,6 +12,14 @@ use crate::root::{root, target};
 /// A tool cannot be installed, or has findings.
 pub fn run() -> Result<(), String> {
     install()?;
+    let files = checked_files()?;
+    let findings = check(&root(), &files.iter().map(String::as_str).collect::<Vec<_>>())?;
+    findings.iter().for_each(|(tool, finding)| eprintln!("--- {tool} ---\n{finding}"));
+    if findings.is_empty() { Ok(()) } else { Err("lint: there are findings".to_owned()) }
+}
+
+/// The files of the repository, except those in `.ci/older-scripts.txt`.
+pub fn checked_files() -> Result<Vec<String>, String> {
     let older = std::fs::read_to_string(root().join(".ci/older-scripts.txt")).map_err(|error| error.to_string())?;
     let mut git = Command::new("git");
     let listed = output(git.args(["ls-files", "--cached", "--others", "--exclude-standard"]), &root())?;
@@ -20,9 +28,7 @@ pub fn run() -> Result<(), String> {
     }
     let listed = printed(&listed);
     let is_new = |file: &&str| !older.lines().any(|line| line == *file) && root().join(file).is_file();
-    let findings = check(&root(), &listed.lines().filter(is_new).collect::<Vec<_>>())?;
-    findings.iter().for_each(|(tool, finding)| eprintln!("--- {tool} ---\n{finding}"));
-    if findings.is_empty() { Ok(()) } else { Err("lint: there are findings".to_owned()) }
+    Ok(listed.lines().filter(is_new).map(str::to_owned).collect())
 }
 
 fn install() -> Result<(), String> {

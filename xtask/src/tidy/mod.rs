@@ -1,6 +1,6 @@
 //! `cargo xtask tidy`: checks the dependencies between crates, that pure code is pure, that only
 //! `net` has sockets, the sizes of files and functions, that shipped code has no stubs, that every
-//! test is run, and that the patches in `tests/bugs` still apply.
+//! test is run, that standard terms are used, and that the patches in `tests/bugs` still apply.
 
 mod dependencies;
 mod purity;
@@ -8,6 +8,7 @@ mod shipped;
 mod sizes;
 mod sockets;
 mod source;
+mod terms;
 mod unrun_tests;
 
 use std::path::Path;
@@ -31,6 +32,7 @@ pub fn run(root: &Path) -> ExitCode {
     findings.extend(sizes::check(&files));
     findings.extend(shipped::check(&files));
     findings.extend(unrun_tests::check(&files));
+    findings.extend(terms::check(root).unwrap_or_else(|error| vec![error]));
     // A test checks this too, but even a changed comment can break a patch, and nobody runs all
     // tests after that.
     findings.extend(crate::bugs::check().err());
