@@ -12,12 +12,8 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderName};
-<<<<<<< crates/http/src/health.rs
 use raftsman_broker::cluster::StatusSnapshot;
-=======
-use raftsman_broker::cluster::Status as BrokerStatus;
 use raftsman_config::BearerToken;
->>>>>>> /tmp/w/l/build-time
 use raftsman_metadata::{Authorizer, MetadataImage};
 use tokio::sync::watch;
 
