@@ -150,5 +150,5 @@ impl Tool {
 #[cfg(test)]
 fn parse<'a, A: clap::Args>(words: impl IntoIterator<Item = &'a str>) -> A {
     let command = A::augment_args(clap::Command::new("tool").no_binary_name(true));
-    A::from_arg_matches(&command.try_get_matches_from(words).unwrap()).unwrap()
+    A::from_arg_matches(&command.try_get_matches_from(words).expect("valid flags")).expect("valid values")
 }
