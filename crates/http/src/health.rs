@@ -110,8 +110,8 @@ fn answer(status: &Status, full_directories: &[PathBuf]) -> (StatusCode, String)
     };
     for directory in full_directories {
         text += &format!(
-            "full: the disk of log directory {} has no more free space than log.dirs.reserved.bytes: produce \
-             requests to its replicas are rejected; free disk space, for example by lowering retention.ms\n",
+            "full: the disk of log directory {} has no more free space than log.dirs.reserved.bytes: Produce to the replicas in it \
+             is refused until there is more; free some, for example by a shorter retention.ms\n",
             directory.display()
         );
     }

@@ -162,7 +162,7 @@ fn scram_knows_the_node_at_once_and_users_and_tokens_with_the_metadata() {
     assert!(listener.log_in(&token).unwrap().renew_session_at.is_some(), "the session ends with the token");
     assert!(listener.refusal(&Login::scram(Sha512, "ann", "wrong")).ends_with(invalid));
     let other_mechanism = listener.refusal(&Login::scram(ScramMechanism::Sha256, "ann", "pw"));
-    assert!(other_mechanism.ends_with("SASL/SCRAM-SHA-256, but PLAIN, SCRAM-SHA-512"), "{other_mechanism}");
+    assert!(other_mechanism.ends_with("SASL/SCRAM-SHA-256, only PLAIN, SCRAM-SHA-512"), "{other_mechanism}");
 }
 
 #[test]
