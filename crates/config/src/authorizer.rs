@@ -9,6 +9,9 @@ use raftsman_types::Principal;
 
 use super::input::{ConfigError, Settings, Warning};
 
+/// Log filters refer to this name.
+const LOGGER: &str = "raftsman_server::config::authorizer";
+
 const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// The class of Kafka with ZooKeeper, which judges in the same way.
 const OLDER: &str = "kafka.security.authorizer.AclAuthorizer";
@@ -54,12 +57,14 @@ pub fn with_own_users(
             authorizer.own_users.insert(user.clone());
         } else if authorizer.super_users.contains(user) {
             tracing::warn!(
+                target: LOGGER,
                 "{principal} is in super.users, so any client that reaches listener {listener}, or another one \
                  without authentication, has all permissions"
             );
         } else if authorizer.allows_if_no_acl {
             authorizer.has_anonymous_nodes = true;
             tracing::warn!(
+                target: LOGGER,
                 "nodes do not authenticate on listener {listener}, so any client that reaches it may act as a node, \
                  and so bypass all ACLs: give it SASL or client certificates (docs/security.md)"
             );

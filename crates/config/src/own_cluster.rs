@@ -29,11 +29,11 @@ pub(super) fn check(settings: &Settings, alone: bool, log_dirs: &[PathBuf]) -> R
     {
         return Err(ConfigError::Contradiction(format!(
             "zookeeper.connect ({from}) and {key}={number} look like one of several brokers, but there is no ZooKeeper, \
-             so each would be a cluster of its own: {REMEDY}; for a single node remove zookeeper.connect"
+             so each would form a single-node cluster: {REMEDY}; for a single node remove zookeeper.connect"
         )));
     }
     let ignored = ignored.map(|ignored| ignored + ", and ").unwrap_or_default();
-    Ok(Some(Warning::Assumed(format!("{ignored}this node is a cluster of its own; {REMEDY}"))))
+    Ok(Some(Warning::Assumed(format!("{ignored}this node forms a single-node cluster; {REMEDY}"))))
 }
 
 /// The first setting whose value suggests that there are other brokers.

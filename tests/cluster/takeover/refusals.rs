@@ -31,7 +31,7 @@ fn damaged_metadata_and_wrong_directories_are_named() {
     let node = cluster.node(1);
     let (code, report) = check(node);
     assert_eq!(code, Some(0), "{report}");
-    for words in ["topics: 1, partitions: 2", "log.durability is flushed", "No blockers"] {
+    for words in ["topics: 1, partitions: 2", "log.durability is flushed", "Nothing stands in the way"] {
         assert!(report.contains(words), "{report}");
     }
 

@@ -22,7 +22,7 @@ pub struct AfterUpgradeArguments {
     #[command(flatten)]
     release: Release,
     /// A mounted Secret with users and their passwords.
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     users: Option<PathBuf>,
     /// Delete all other SCRAM users.
     #[arg(long, requires = "users")]

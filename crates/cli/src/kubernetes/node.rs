@@ -38,7 +38,7 @@ pub struct NodeArguments {
     #[arg(long, value_name = "NAME")]
     machine: Option<String>,
     /// A mounted Secret with the users that a new cluster starts with.
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     users: Option<PathBuf>,
 }
 

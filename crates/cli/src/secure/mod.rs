@@ -34,11 +34,11 @@ pub struct SecureArguments {
     #[arg(value_name = "HOST", value_delimiter = ',')]
     hosts: Vec<Hosts>,
     /// Output directory.
-    #[arg(long, value_name = "FOLDER", default_value = "./raftsman-secure")]
+    #[arg(long, value_name = "DIR", default_value = "./raftsman-secure")]
     dir: PathBuf,
     /// Where the nodes' directories will be installed on their hosts, such as /etc/raftsman.
     /// Defaults to the output directory.
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["add", "renew"])]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["add", "renew"])]
     install_dir: Option<PathBuf>,
     /// Client port. The next two ports are used between nodes.
     #[arg(long, default_value_t = 9092, conflicts_with_all = ["add", "renew"])]

@@ -141,7 +141,7 @@ fn a_node_warns_that_it_forms_its_own_cluster_if_it_may_be_one_of_several() {
     {
         let said = own_cluster(file);
         assert_eq!(said.len(), 1, "{said:?}");
-        for part in parts.iter().chain(&["cluster of its own", "controller.quorum.voters=1@", "node.id"]) {
+        for part in parts.iter().chain(&["single-node cluster", "controller.quorum.voters=1@", "node.id"]) {
             assert!(said[0].contains(part), "{part:?} is missing in {said:?}");
         }
     }

@@ -221,14 +221,18 @@ impl fmt::Display for CheckReport {
         self.summary.iter().try_for_each(|line| writeln!(f, "{line}"))?;
         let sections = [
             ("Comes along", &self.comes_along),
-            ("Not migrated, or without effect", &self.findings.losses),
+            ("Does not come along, or has no effect", &self.findings.losses),
             ("Defaults that differ", &self.defaults),
-            ("Blockers", &self.findings.obstacles),
+            ("Stands in the way", &self.findings.obstacles),
         ];
         for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
             writeln!(f, "\n{title}:")?;
             lines.iter().try_for_each(|line| writeln!(f, "  - {line}"))?;
         }
-        f.write_str(if self.has_obstacles() { "\nNot ready for a takeover." } else { "\nNo blockers on this node." })
+        f.write_str(if self.has_obstacles() {
+            "\nNot ready for a takeover."
+        } else {
+            "\nNothing stands in the way on this node."
+        })
     }
 }

@@ -20,6 +20,9 @@ use self::modules::ModuleOptions;
 use self::values::OfListener;
 use crate::input::{ConfigError, Settings};
 
+/// Log filters refer to this name.
+const LOGGER: &str = "raftsman_server::config::listeners::sasl";
+
 /// The prefix of options that name a user and hold the password.
 const USER_PREFIX: &str = "user_";
 
@@ -70,7 +73,7 @@ pub(crate) fn sasl_settings(
             || !enabled.contains(&Mechanism::Plain)
             || own.is_some_and(|own| own.mechanism() == mechanism);
         match offer(&mut sasl, of(mechanism), is_required) {
-            Err(why) if !is_required => tracing::warn!("{mechanism} is not offered: {why}"),
+            Err(why) if !is_required => tracing::warn!(target: LOGGER, "{mechanism} is not offered: {why}"),
             offered => offered?,
         }
     }
@@ -90,6 +93,7 @@ fn offer(sasl: &mut SaslSettings, values: OfListener<'_>, is_required: bool) -> 
             let (rules, keys) = checks.map_err(|why| of_listener(listener, &why))?;
             if keys.is_none() {
                 tracing::warn!(
+                    target: LOGGER,
                     "listener {listener} accepts unsecured OAuth tokens: any client can authenticate as any user"
                 );
             }
@@ -120,7 +124,7 @@ fn enabled_mechanisms(values: OfListener<'_>, own: Option<&Login>) -> Result<Vec
         return Err(of_listener(listener, &format!("nodes authenticate there with {own}, so add it to {key}")));
     }
     for why in unserved {
-        tracing::warn!("listener {listener}: {why}, although {key} has it");
+        tracing::warn!(target: LOGGER, "listener {listener}: {why}, although {key} has it");
     }
     Ok(enabled)
 }
