@@ -251,7 +251,7 @@ fn cargo(copy: &Path, subcommand: &str) -> Command {
     let mut command = Command::new("cargo");
     command.current_dir(copy).env("CARGO_TARGET_DIR", target().join("bugs/target")).arg(subcommand);
     // Building is faster without debug information, which is not needed here.
-    command.env("CARGO_PROFILE_DEV_DEBUG", "0").env("CARGO_PROFILE_SIM_INCREMENTAL", "true");
+    command.env("CARGO_PROFILE_SIM_INCREMENTAL", "true");
     // Without `RAFTSMAN_BINARY`, tests with processes build the program from the copy.
     command.env_remove("CARGO_MANIFEST_DIR").env_remove("RAFTSMAN_BINARY");
     command

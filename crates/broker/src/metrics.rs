@@ -1,7 +1,7 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use raftsman_protocol::{ApiKey, Message};
+use raftsman_protocol::{AnyMessage, ApiKey};
 use raftsman_types::{Counter, ErrorCode, Histogram};
 
 /// The requests that a node has answered, by API.
@@ -27,11 +27,11 @@ impl Default for RequestMetrics {
 
 impl RequestMetrics {
     /// Counts a request that took this long, and the errors in its response, if it has one.
-    pub fn answered(&self, key: ApiKey, took: Duration, response: Option<&impl Message>) {
+    pub fn answered(&self, key: ApiKey, took: Duration, response: Option<&dyn AnyMessage>) {
         let Some(api) = self.apis.get(key as usize) else { return };
         api.times.record(took);
         if let Some(response) = response {
-            response.visit_errors(&mut |code| {
+            response.for_each_error(&mut |code| {
                 if code != ErrorCode::None.code() {
                     api.count_error(ErrorCode::from_code(code));
                 }
@@ -85,7 +85,7 @@ mod tests {
         let response = FetchResponse { responses: vec![topic], ..Default::default() };
         let metrics = RequestMetrics::default();
         metrics.answered(ApiKey::Fetch, Duration::from_millis(3), Some(&response));
-        metrics.answered(ApiKey::Produce, Duration::from_millis(1), None::<&FetchResponse>);
+        metrics.answered(ApiKey::Produce, Duration::from_millis(1), None);
         let errors: Vec<_> = metrics.errors().collect();
         let expected =
             [(ApiKey::Fetch, ErrorCode::UnknownServerError, 1), (ApiKey::Fetch, ErrorCode::NotLeaderOrFollower, 2)];

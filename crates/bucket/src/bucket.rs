@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt};
+use raftsman_net::runtime::multi_thread;
 use raftsman_tiering::{Bucket, BucketError, BucketFuture};
 use tokio::runtime::{Handle, Runtime};
 
@@ -69,11 +70,8 @@ impl ObjectBucket {
                 (Store::Cloud(store), secrets)
             }
         };
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(THREADS)
+        let runtime = multi_thread("bucket", THREADS)
             .max_blocking_threads(BLOCKING_THREADS)
-            .thread_name("bucket")
-            .enable_all()
             .build()
             .map_err(|error| InvalidBucket(format!("cannot start the threads for object storage: {error}")))?;
         Ok(ObjectBucket {

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Args;
 use raftsman_config::process_environment;
+use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_server::{Server, ServerConfig, ServerHandle, Warning, logging};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::key_value;
@@ -44,13 +45,10 @@ fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
     let (path, overrides) = (arguments.properties.as_deref(), &arguments.overrides);
     let (config, warnings) = ServerConfig::load(path, overrides, process_environment())?;
     print_warnings(&warnings);
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(Failure::system("cannot start a runtime"))?;
+    let runtime = current_thread().build().map_err(Failure::system("cannot start a runtime"))?;
     let starting = EndAtSignals::begin()?;
     let node = Server::start(config, None).map_err(|error| Failure::Said(error.to_string()))?;
-    let end = runtime.block_on(wait_for_end(&node, starting))?;
+    let end = block_on(&runtime, wait_for_end(&node, starting))?;
     match end {
         End::Signal(name) => {
             tracing::info!("{name}: stopping; a second signal stops immediately");
@@ -120,7 +118,7 @@ async fn announce(node: &ServerHandle) {
 /// Stops in order on a thread of its own, while this one waits for a second signal.
 fn stop(node: ServerHandle, runtime: &tokio::runtime::Runtime) {
     let stopping = runtime.spawn_blocking(move || node.shutdown(true));
-    runtime.block_on(async {
+    block_on(runtime, async {
         let (Ok(mut terminated), Ok(mut interrupted)) =
             (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))
         else {

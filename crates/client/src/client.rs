@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use raftsman_protocol::{ApiKey, Str};
 use raftsman_types::ErrorCode;
@@ -63,21 +64,25 @@ impl Client {
     ///
     /// # Errors
     /// An address is malformed, or no server answered within the connect timeout.
-    pub async fn connect(bootstrap: &str, options: ClientOptions) -> Result<Client, ClientError> {
-        let client = Client::unconnected(bootstrap, options)?;
-        let mut asked = client.ask_metadata(&[]).await;
-        // A server that is starting may not know the cluster yet. The next request goes to the next one.
-        for _ in 1..client.inner.bootstrap.len() {
-            match &asked {
-                Ok(metadata) if !metadata.brokers.is_empty() => break,
-                Err(ClientError::Unreachable { .. }) => break,
-                _ => asked = client.ask_metadata(&[]).await,
+    pub fn connect(bootstrap: &str, options: ClientOptions) -> BoxFuture<'_, Result<Client, ClientError>> {
+        Box::pin(async move {
+            let client = Client::unconnected(bootstrap, options)?;
+            let mut asked = client.ask_metadata(&[]).await;
+            // A server that is starting may not know the cluster yet. The next request goes to the next one.
+            for _ in 1..client.inner.bootstrap.len() {
+                match &asked {
+                    Ok(metadata) if !metadata.brokers.is_empty() => break,
+                    Err(ClientError::Unreachable { .. }) => break,
+                    _ => asked = client.ask_metadata(&[]).await,
+                }
             }
-        }
-        match asked {
-            Ok(_) => Ok(client),
-            Err(error) => Err(crate::missing_login::explain(error, &client.inner.bootstrap, client.options()).await),
-        }
+            match asked {
+                Ok(_) => Ok(client),
+                Err(error) => {
+                    Err(crate::missing_login::explain(error, &client.inner.bootstrap, client.options()).await)
+                }
+            }
+        })
     }
 
     /// Like [`connect`](Client::connect), but does not check that a server is there.
@@ -124,23 +129,31 @@ impl Client {
         self.connection_to(node_id, lane, &broker.host, broker.port).await
     }
 
-    async fn connection_to(&self, id: i32, lane: Lane, host: &str, port: u16) -> Result<Arc<Connection>, ClientError> {
-        let slot = self.inner.slots.lock().await.entry((id, lane)).or_default().clone();
-        let mut slot = slot.lock().await;
-        if let Some(connection) = slot.as_ref().filter(|c| !c.is_closed()) {
-            return Ok(connection.clone());
-        }
-        let opened = Connection::open(host, port, &self.inner.options).await;
-        {
-            let mut unreachable = self.inner.unreachable.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-            match &opened {
-                Ok(_) => drop(unreachable.remove(&id)),
-                Err(error) => drop(unreachable.insert(id, error.to_string())),
+    fn connection_to<'a>(
+        &'a self,
+        id: i32,
+        lane: Lane,
+        host: &'a str,
+        port: u16,
+    ) -> BoxFuture<'a, Result<Arc<Connection>, ClientError>> {
+        Box::pin(async move {
+            let slot = self.inner.slots.lock().await.entry((id, lane)).or_default().clone();
+            let mut slot = slot.lock().await;
+            if let Some(connection) = slot.as_ref().filter(|c| !c.is_closed()) {
+                return Ok(connection.clone());
             }
-        }
-        let connection = Arc::new(opened?);
-        *slot = Some(connection.clone());
-        Ok(connection)
+            let opened = Connection::open(host, port, &self.inner.options).await;
+            {
+                let mut unreachable = self.inner.unreachable.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+                match &opened {
+                    Ok(_) => drop(unreachable.remove(&id)),
+                    Err(error) => drop(unreachable.insert(id, error.to_string())),
+                }
+            }
+            let connection = Arc::new(opened?);
+            *slot = Some(connection.clone());
+            Ok(connection)
+        })
     }
 
     /// Brokers that could not be reached at the last attempt, and the reasons. Calls continue to
@@ -155,44 +168,49 @@ impl Client {
     ///
     /// # Errors
     /// No server answers, or one refuses the login.
-    pub async fn any_connection(&self) -> Result<Arc<Connection>, ClientError> {
-        let metadata = self.metadata();
-        let brokers = metadata.brokers.values().map(|b| (b.node_id, b.host.clone(), b.port));
-        // Bootstrap servers have no known id. As in Kafka's clients, they get negative ones.
-        let bootstrap = self.inner.bootstrap.iter().zip(1..).map(|((host, port), i)| (-i, host.clone(), *port));
-        let mut candidates: Vec<(i32, String, u16)> = brokers.chain(bootstrap).collect();
-        let in_turn = if metadata.brokers.is_empty() { candidates.len() } else { metadata.brokers.len() };
-        let turn = self.inner.turn.fetch_add(1, Ordering::Relaxed) % in_turn.max(1);
-        candidates[..in_turn].rotate_left(turn);
-        if self.inner.options.at_controllers {
-            // In Kafka only the active controller answers everything.
-            candidates.sort_by_key(|(id, ..)| metadata.controller_id != Some(*id));
-        }
-        let mut cause = String::new();
-        for (id, host, port) in candidates {
-            match self.connection_to(id, Lane::Ordinary, &host, port).await {
-                Ok(connection) => return Ok(connection),
-                // The other servers would refuse the login as well.
-                Err(error) if error.code() == Some(ErrorCode::SaslAuthenticationFailed) => return Err(error),
-                Err(error) => cause = error.to_string(),
+    pub fn any_connection(&self) -> BoxFuture<'_, Result<Arc<Connection>, ClientError>> {
+        Box::pin(async move {
+            let metadata = self.metadata();
+            let brokers = metadata.brokers.values().map(|b| (b.node_id, b.host.clone(), b.port));
+            // Bootstrap servers have no known id. As in Kafka's clients, they get negative ones.
+            let bootstrap = self.inner.bootstrap.iter().zip(1..).map(|((host, port), i)| (-i, host.clone(), *port));
+            let mut candidates: Vec<(i32, String, u16)> = brokers.chain(bootstrap).collect();
+            let in_turn = if metadata.brokers.is_empty() { candidates.len() } else { metadata.brokers.len() };
+            let turn = self.inner.turn.fetch_add(1, Ordering::Relaxed) % in_turn.max(1);
+            candidates[..in_turn].rotate_left(turn);
+            if self.inner.options.at_controllers {
+                // In Kafka only the active controller answers everything.
+                candidates.sort_by_key(|(id, ..)| metadata.controller_id != Some(*id));
             }
-        }
-        let servers: Vec<String> = self.inner.bootstrap.iter().map(|(host, port)| format!("{host}:{port}")).collect();
-        Err(ClientError::Unreachable { servers: servers.join(","), cause })
+            let mut cause = String::new();
+            for (id, host, port) in candidates {
+                match self.connection_to(id, Lane::Ordinary, &host, port).await {
+                    Ok(connection) => return Ok(connection),
+                    // The other servers would refuse the login as well.
+                    Err(error) if error.code() == Some(ErrorCode::SaslAuthenticationFailed) => return Err(error),
+                    Err(error) => cause = error.to_string(),
+                }
+            }
+            let servers: Vec<String> =
+                self.inner.bootstrap.iter().map(|(host, port)| format!("{host}:{port}")).collect();
+            Err(ClientError::Unreachable { servers: servers.join(","), cause })
+        })
     }
 
     /// Requests metadata of topics, unless a newer version than `seen` already has them.
     ///
     /// # Errors
     /// No server answered.
-    pub async fn refresh(&self, seen: u64, topics: &[&str]) -> Result<Arc<Metadata>, ClientError> {
-        let _turn = self.inner.asking.lock().await;
-        let metadata = self.metadata();
-        let is_known = topics.iter().all(|topic| metadata.topics.contains_key(*topic));
-        if metadata.version > seen && is_known {
-            return Ok(metadata);
-        }
-        self.ask_metadata(topics).await
+    pub fn refresh<'a>(&'a self, seen: u64, topics: &'a [&str]) -> BoxFuture<'a, Result<Arc<Metadata>, ClientError>> {
+        Box::pin(async move {
+            let _turn = self.inner.asking.lock().await;
+            let metadata = self.metadata();
+            let is_known = topics.iter().all(|topic| metadata.topics.contains_key(*topic));
+            if metadata.version > seen && is_known {
+                return Ok(metadata);
+            }
+            self.ask_metadata(topics).await
+        })
     }
 
     /// The metadata, requested again once in each `metadata_max_age`. The old one stays in use if no
@@ -230,26 +248,31 @@ impl Client {
     ///
     /// # Errors
     /// No server answered, or the answer is an error.
-    pub(crate) async fn metadata_of(&self, topics: Option<&[&str]>) -> Result<MetadataResponse, ClientError> {
-        if self.inner.options.at_controllers {
-            return self.metadata_of_controllers(topics).await;
-        }
-        let topic = |name: &&str| MetadataRequestTopic { name: Some(Str::copy_from(name)), ..Default::default() };
-        let request = MetadataRequest {
-            topics: topics.map(|names| names.iter().map(topic).collect()),
-            allow_auto_topic_creation: self.inner.options.allow_auto_topic_creation,
-            ..MetadataRequest::default()
-        };
-        let connection = self.any_connection().await?;
-        if !connection.serves(ApiKey::Metadata) {
-            let address = connection.address();
-            let message =
-                format!("The node does not support METADATA: {address} is a controller's address, not a broker's");
-            let code = ErrorCode::UnsupportedVersion.code();
-            return Err(ClientError::server(code, Some(&message), String::new));
-        }
-        let timeout = self.inner.options.request_timeout.min(METADATA_TIMEOUT);
-        connection.request_slow(&request, METADATA_VERSION, timeout).await
+    pub(crate) fn metadata_of<'a>(
+        &'a self,
+        topics: Option<&'a [&str]>,
+    ) -> BoxFuture<'a, Result<MetadataResponse, ClientError>> {
+        Box::pin(async move {
+            if self.inner.options.at_controllers {
+                return self.metadata_of_controllers(topics).await;
+            }
+            let topic = |name: &&str| MetadataRequestTopic { name: Some(Str::copy_from(name)), ..Default::default() };
+            let request = MetadataRequest {
+                topics: topics.map(|names| names.iter().map(topic).collect()),
+                allow_auto_topic_creation: self.inner.options.allow_auto_topic_creation,
+                ..MetadataRequest::default()
+            };
+            let connection = self.any_connection().await?;
+            if !connection.serves(ApiKey::Metadata) {
+                let address = connection.address();
+                let message =
+                    format!("The node does not support METADATA: {address} is a controller's address, not a broker's");
+                let code = ErrorCode::UnsupportedVersion.code();
+                return Err(ClientError::server(code, Some(&message), String::new));
+            }
+            let timeout = self.inner.options.request_timeout.min(METADATA_TIMEOUT);
+            connection.request_slow(&request, METADATA_VERSION, timeout).await
+        })
     }
 
     /// Waits until a topic exists and each partition has a leader. Returns the metadata.
@@ -257,39 +280,41 @@ impl Client {
     /// # Errors
     /// The topic's error if repeating the request does not help, or no server answered within the API timeout.
     /// `UNKNOWN_TOPIC_OR_PARTITION` comes after some seconds, or after the API timeout where asking creates the topic.
-    pub async fn topic(&self, topic: &str) -> Result<Arc<Metadata>, ClientError> {
-        let mut retry = Retry::new(&self.inner.options, self.inner.options.api_timeout);
-        let known = self.metadata().version;
-        let known_by = Instant::now() + UNKNOWN_PARTITION_PATIENCE;
-        loop {
-            let metadata = self.metadata();
-            let why = match metadata.topics.get(topic) {
-                Some(t) if t.error == ErrorCode::None && t.partitions.iter().all(|p| p.leader.is_some()) => {
-                    return Ok(metadata);
-                }
-                Some(t) if t.error != ErrorCode::None => {
-                    let what = || format!("topic {topic}");
-                    let error = ClientError::server(t.error.code(), None, what);
-                    let waits = self.inner.options.allow_auto_topic_creation
-                        || t.error != ErrorCode::UnknownTopicOrPartition
-                        || Instant::now() < known_by;
-                    // An earlier answer may be outdated: the topic may have been created since.
-                    let is_news = metadata.version > known;
-                    if retry.is_over() || is_news && !(error.is_retriable() && waits) {
-                        return Err(error);
+    pub fn topic<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Arc<Metadata>, ClientError>> {
+        Box::pin(async move {
+            let mut retry = Retry::new(&self.inner.options, self.inner.options.api_timeout);
+            let known = self.metadata().version;
+            let known_by = Instant::now() + UNKNOWN_PARTITION_PATIENCE;
+            loop {
+                let metadata = self.metadata();
+                let why = match metadata.topics.get(topic) {
+                    Some(t) if t.error == ErrorCode::None && t.partitions.iter().all(|p| p.leader.is_some()) => {
+                        return Ok(metadata);
                     }
-                    t.error.to_string()
+                    Some(t) if t.error != ErrorCode::None => {
+                        let what = || format!("topic {topic}");
+                        let error = ClientError::server(t.error.code(), None, what);
+                        let waits = self.inner.options.allow_auto_topic_creation
+                            || t.error != ErrorCode::UnknownTopicOrPartition
+                            || Instant::now() < known_by;
+                        // An earlier answer may be outdated: the topic may have been created since.
+                        let is_news = metadata.version > known;
+                        if retry.is_over() || is_news && !(error.is_retriable() && waits) {
+                            return Err(error);
+                        }
+                        t.error.to_string()
+                    }
+                    Some(_) => "a partition has no leader".to_owned(),
+                    None => "not asked yet".to_owned(),
+                };
+                if metadata.topics.contains_key(topic) {
+                    retry.pause(|| format!("metadata of topic {topic}: {why}")).await?;
                 }
-                Some(_) => "a partition has no leader".to_owned(),
-                None => "not asked yet".to_owned(),
-            };
-            if metadata.topics.contains_key(topic) {
-                retry.pause(|| format!("metadata of topic {topic}: {why}")).await?;
+                if let Err(error) = self.refresh(metadata.version, &[topic]).await {
+                    retry.pause(|| format!("metadata of topic {topic}: {error}")).await?;
+                }
             }
-            if let Err(error) = self.refresh(metadata.version, &[topic]).await {
-                retry.pause(|| format!("metadata of topic {topic}: {error}")).await?;
-            }
-        }
+        })
     }
 
     /// Applies a hint about a partition's new leader. Returns whether it was new.

@@ -1,4 +1,5 @@
 use std::io;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use raftsman_net::{ExchangeError, PipelinedExchange, ServedVersions};
@@ -60,8 +61,9 @@ impl Connection {
     }
 
     async fn ask_versions(&self, timeout: Duration) -> Result<ServedVersions, ClientError> {
-        let answer =
-            self.request_within(&ApiVersionsRequest::default(), ServedVersions::REQUEST_VERSION, timeout).await?;
+        let answer = self.exchange.ask(&ApiVersionsRequest::default(), ServedVersions::REQUEST_VERSION, timeout).await;
+        let answer = answer.map_err(|error| self.error(error))?;
+        self.throttle.note(answer.throttle_time_ms);
         if answer.error_code != 0 {
             return Err(ClientError::server(answer.error_code, None, || format!("ApiVersions to {}", self.address)));
         }
@@ -83,10 +85,14 @@ impl Connection {
     /// # Errors
     /// There is none.
     pub fn version_of<R: Request>(&self, highest: i16) -> Result<i16, ClientError> {
-        let unsupported = || ClientError::Unsupported { address: self.address.clone(), api: R::KEY.name() };
-        let served = self.versions.of(R::KEY).ok_or_else(unsupported)?;
-        let version = highest.min(*served.end()).min(*R::VERSIONS.end());
-        if served.contains(&version) && R::VERSIONS.contains(&version) { Ok(version) } else { Err(unsupported()) }
+        self.common_version(R::KEY, &R::VERSIONS, highest)
+    }
+
+    fn common_version(&self, key: ApiKey, ours: &RangeInclusive<i16>, highest: i16) -> Result<i16, ClientError> {
+        let unsupported = || ClientError::Unsupported { address: self.address.clone(), api: key.name() };
+        let served = self.versions.of(key).ok_or_else(unsupported)?;
+        let version = highest.min(*served.end()).min(*ours.end());
+        if served.contains(&version) && ours.contains(&version) { Ok(version) } else { Err(unsupported()) }
     }
 
     /// Whether the server supports an API.
@@ -99,8 +105,12 @@ impl Connection {
     /// # Errors
     /// The connection broke (then it is unknown whether the server carried out the request), or the
     /// answer is unreadable.
-    pub async fn request<R: Request>(&self, request: &R, highest: i16) -> Result<R::Response, ClientError> {
-        self.request_within(request, self.version_of::<R>(highest)?, self.request_timeout).await
+    pub fn request<R: Request>(
+        &self,
+        request: &R,
+        highest: i16,
+    ) -> impl Future<Output = Result<R::Response, ClientError>> {
+        self.request_slow(request, highest, self.request_timeout)
     }
 
     /// Like [`request`](Connection::request), with a separate time limit for answers that are
@@ -114,15 +124,7 @@ impl Connection {
         highest: i16,
         timeout: Duration,
     ) -> Result<R::Response, ClientError> {
-        self.request_within(request, self.version_of::<R>(highest)?, timeout).await
-    }
-
-    async fn request_within<R: Request>(
-        &self,
-        request: &R,
-        version: i16,
-        timeout: Duration,
-    ) -> Result<R::Response, ClientError> {
+        let version = self.version_of::<R>(highest)?;
         self.throttle.wait().await;
         let response = self.exchange.ask(request, version, timeout).await.map_err(|error| self.error(error))?;
         self.throttle.note(response.throttle_time_ms());

@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use raftsman_net::runtime::BoxFuture;
 use raftsman_types::ErrorCode;
 
 use crate::{Client, ClientError, Connection, Lane};
@@ -37,17 +38,19 @@ impl Coordinator {
         self.client.connection(node_id, self.lane).await.inspect_err(|_| self.node_id = None)
     }
 
-    async fn look_up(&self) -> Result<i32, ClientError> {
-        let node_id = match &self.of {
-            Coordinated::Group(group_id) => self.client.group_coordinator(group_id).await?,
-            Coordinated::Transactions(transactional_id) => {
-                self.client.transaction_coordinator(transactional_id).await?
+    fn look_up(&self) -> BoxFuture<'_, Result<i32, ClientError>> {
+        Box::pin(async move {
+            let node_id = match &self.of {
+                Coordinated::Group(group_id) => self.client.group_coordinator(group_id).await?,
+                Coordinated::Transactions(transactional_id) => {
+                    self.client.transaction_coordinator(transactional_id).await?
+                }
+            };
+            if !self.client.metadata().brokers.contains_key(&node_id) {
+                self.client.refresh(self.client.metadata().version, &[]).await?;
             }
-        };
-        if !self.client.metadata().brokers.contains_key(&node_id) {
-            self.client.refresh(self.client.metadata().version, &[]).await?;
-        }
-        Ok(node_id)
+            Ok(node_id)
+        })
     }
 
     /// Forgets the coordinator if the error says that it has moved.

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use raftsman_metadata::BrokerState;
 use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
+use raftsman_net::runtime::{block_on, boxed, current_thread};
 use raftsman_net::{ControllerLimiter, NetworkMetrics};
-use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::runtime::{Handle, Runtime};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::actor::ActorConfig;
@@ -97,7 +98,7 @@ impl Controller {
     /// [`ControllerHealth::failure`].
     pub fn start(
         config: ControllerConfig,
-        listener: impl Into<ListeningSocket>,
+        listener: ListeningSocket,
         clients: Option<KafkaClients>,
     ) -> Result<ControllerHandle, StartError> {
         check(&config)?;
@@ -111,7 +112,7 @@ impl Controller {
         let loads = LoadSurvey::new(config.inter_broker_security.clone());
         let raft = RaftThread {
             config,
-            listener: listener.into(),
+            listener,
             active: active_receiver,
             inputs,
             feeders: decide_runtime.handle().clone(),
@@ -165,8 +166,7 @@ fn check(config: &ControllerConfig) -> Result<(), StartError> {
 fn runtime() -> io::Result<Runtime> {
     // Blocking threads read and write snapshots and resolve names. There are few, and they end when
     // idle.
-    Builder::new_current_thread()
-        .enable_all()
+    current_thread()
         .max_blocking_threads(4)
         .thread_stack_size(STACK_BYTES)
         .thread_keep_alive(Duration::from_secs(2))
@@ -175,7 +175,7 @@ fn runtime() -> io::Result<Runtime> {
 
 fn spawn(name: &str, runtime: Runtime, work: impl Future<Output = ()> + Send + 'static) -> io::Result<JoinHandle<()>> {
     std::thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(move || {
-        runtime.block_on(work);
+        block_on(&runtime, work);
         runtime.shutdown_timeout(STOP_TIMEOUT);
     })
 }
@@ -229,30 +229,30 @@ impl RaftThread {
         let routes = tonic::service::Routes::new(RaftService::server(quorum.clone())).add_service(controller);
         let routes = routes.add_service(RunningNotice::server(&quorum));
         let mut tasks = tokio::task::JoinSet::new();
-        tasks.spawn(quorum.clone().stop_at_unsupported_level());
-        tasks.spawn(survey);
-        tasks.spawn(quorum.clone().watch_leaders());
-        tasks.spawn(quorum.clone().watch_store());
+        tasks.spawn(boxed(quorum.clone().stop_at_unsupported_level()));
+        tasks.spawn(boxed(survey));
+        tasks.spawn(boxed(quorum.clone().watch_leaders()));
+        tasks.spawn(boxed(quorum.clone().watch_store()));
         let heartbeat = Duration::from_millis(self.config.raft.heartbeat_ms);
-        tasks.spawn(quorum.clone().send_heartbeats(heartbeat * 3 / 2));
-        tasks.spawn(quorum.clone().measure_distances(heartbeat));
-        tasks.spawn(quorum.clone().elect_after_lost_leadership());
-        tasks.spawn(quorum.clone().maintain_membership());
-        tasks.spawn(quorum.clone().log_while_leaderless());
-        tasks.spawn(quorum.clone().snapshot_by_size(self.config.raft.snapshot_after_bytes));
-        tasks.spawn(quorum.clone().become_member(self.config.cluster_id.clone()));
+        tasks.spawn(boxed(quorum.clone().send_heartbeats(heartbeat * 3 / 2)));
+        tasks.spawn(boxed(quorum.clone().measure_distances(heartbeat)));
+        tasks.spawn(boxed(quorum.clone().elect_after_lost_leadership()));
+        tasks.spawn(boxed(quorum.clone().maintain_membership()));
+        tasks.spawn(boxed(quorum.clone().log_while_leaderless()));
+        tasks.spawn(boxed(quorum.clone().snapshot_by_size(self.config.raft.snapshot_after_bytes)));
+        tasks.spawn(boxed(quorum.clone().become_member(self.config.cluster_id.clone())));
         let limits = &self.config.listener_limits;
         let limiter = Arc::new(ControllerLimiter::new(limits.max_connections, limits.handshake_timeout));
-        tasks.spawn(know_members(quorum.clone(), limiter.clone()));
-        tasks.spawn(quorum.clone().track_catch_up());
+        tasks.spawn(boxed(know_members(quorum.clone(), limiter.clone())));
+        tasks.spawn(boxed(quorum.clone().track_catch_up()));
         if let Some(clients) = &self.clients {
-            tasks.spawn(publish_metadata(quorum.clone(), clients.clone()));
+            tasks.spawn(boxed(publish_metadata(quorum.clone(), clients.clone())));
         }
         if self.config.joins_as_voter {
-            tasks.spawn(quorum.clone().ask_for_vote());
+            tasks.spawn(boxed(quorum.clone().ask_for_vote()));
         }
         let last_health = self.health.clone();
-        tasks.spawn(publish_health(self.config, quorum.clone(), states, self.active, self.health));
+        tasks.spawn(boxed(publish_health(self.config, quorum.clone(), states, self.active, self.health)));
         tokio::select! {
             served = serve_controller(listener, limiter, routes, self.clients.map(|clients| (clients.threads, clients.security))) => {
                 let reason = served.err().map_or_else(String::new, |error| format!(": {error}"));

@@ -11,6 +11,7 @@ use raftsman_broker::api::BrokerState;
 use raftsman_config::ProxyOptions;
 use raftsman_net::listener::{Acceptor, HttpLimits, ListeningSocket, serve_http};
 use raftsman_net::panics::contain;
+use raftsman_net::runtime::{block_on, current_thread};
 use tokio::sync::oneshot;
 
 use crate::console::{ConsoleOptions, LOGGER, Parts};
@@ -110,11 +111,7 @@ impl HttpThread {
         at_stop: impl Future<Output = ()> + Send + 'static,
     ) -> io::Result<HttpThread> {
         let address = socket.local_addr()?;
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .max_blocking_threads(4)
-            .thread_stack_size(STACK_BYTES)
-            .build()?;
+        let runtime = current_thread().max_blocking_threads(4).thread_stack_size(STACK_BYTES).build()?;
         let acceptor = {
             let _entered = runtime.enter();
             Acceptor::new(name.into(), socket)?
@@ -131,7 +128,7 @@ impl HttpThread {
             };
             // All tasks of this runtime run in this call, and change the cluster only as a client
             // does.
-            if let Err(panicked) = contain("a task of an HTTP listener", || runtime.block_on(until_stopped)) {
+            if let Err(panicked) = contain("a task of an HTTP listener", || block_on(&runtime, until_stopped)) {
                 tracing::error!(target: LOGGER, "the {name} of this node has stopped: {panicked}");
             }
             // A name that is being looked up must not hold up the stop.

@@ -4,8 +4,10 @@ use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::runtime::{Handle, Runtime};
 use tokio::task::JoinSet;
+
+use crate::runtime::multi_thread;
 
 const THREADS_MAX: usize = 8;
 /// A step that takes longer has waited for a processor rather than used it.
@@ -76,12 +78,7 @@ impl HandshakeThreads {
         }
         let threads = (std::thread::available_parallelism().map_or(1, usize::from) / 2).clamp(1, THREADS_MAX);
         let niceness = self.niceness;
-        let started = Builder::new_multi_thread()
-            .worker_threads(threads)
-            .thread_name("handshake")
-            .on_thread_start(move || lower_priority(niceness))
-            .enable_all()
-            .build()?;
+        let started = multi_thread("handshake", threads).on_thread_start(move || lower_priority(niceness)).build()?;
         Ok(runtime.insert(started).handle().clone())
     }
 }

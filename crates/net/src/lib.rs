@@ -29,6 +29,7 @@ mod metrics;
 pub mod panics;
 mod provisional;
 mod root_cause;
+pub mod runtime;
 mod sasl;
 mod stream;
 #[cfg(test)]

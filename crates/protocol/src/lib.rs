@@ -21,7 +21,7 @@ pub use api_key::ApiKey;
 pub use error::{DecodeError, EncodeError};
 pub use frame::Frame;
 pub use header::RequestHeader;
-pub use message::{Message, Request, decode_response, encode_request, encode_response};
+pub use message::{AnyMessage, Message, Request, decode_response, encode_request, encode_response};
 pub use reader::{MAX_ARRAY_ELEMENTS, MAX_TAGGED_FIELDS, Reader};
 pub use records::Records;
 pub use str::Str;

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use crate::{ApiKey, DecodeError, EncodeError, Frame, Reader, RequestHeader, Writer};
 
 /// A message with a schema for each of its versions.
-pub trait Message: Sized {
+pub trait Message: Sized + Sync + 'static {
     /// Kafka's name.
     const NAME: &'static str;
     /// All versions that can be read and written. A broker may offer fewer.
@@ -32,6 +32,39 @@ pub trait Message: Sized {
     fn visit_errors(&self, _visit: &mut dyn FnMut(i16)) {}
 }
 
+/// The object-safe part of [`Message`], for code that is the same for all messages.
+pub trait AnyMessage: Sync {
+    /// See [`Message::encode`].
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError>;
+
+    /// See [`Message::throttle_time_ms`].
+    fn throttle_ms(&self) -> i32;
+
+    /// See [`Message::set_throttle_time_ms`].
+    fn set_throttle_ms(&mut self, throttle_time_ms: i32);
+
+    /// See [`Message::visit_errors`].
+    fn for_each_error(&self, visit: &mut dyn FnMut(i16));
+}
+
+impl<M: Message> AnyMessage for M {
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        self.encode(w, version)
+    }
+
+    fn throttle_ms(&self) -> i32 {
+        self.throttle_time_ms()
+    }
+
+    fn set_throttle_ms(&mut self, throttle_time_ms: i32) {
+        self.set_throttle_time_ms(throttle_time_ms);
+    }
+
+    fn for_each_error(&self, visit: &mut dyn FnMut(i16)) {
+        self.visit_errors(visit);
+    }
+}
+
 /// A request, with the type of its response.
 pub trait Request: Message {
     const KEY: ApiKey;
@@ -53,26 +86,26 @@ pub(crate) fn check_encode_version<M: Message>(version: i16) -> Result<(), Encod
 }
 
 /// Encodes a request with its header, in the version that the header names.
-pub fn encode_request<R: Request>(header: &RequestHeader, request: &R) -> Result<Frame, EncodeError> {
+pub fn encode_request(header: &RequestHeader, request: &dyn AnyMessage) -> Result<Frame, EncodeError> {
     let mut w = Writer::new();
     header.encode(&mut w)?;
-    request.encode(&mut w, header.api_version)?;
+    request.write(&mut w, header.api_version)?;
     finish(w)
 }
 
 /// Encodes a response with its header, in the version of the request.
-pub fn encode_response<M: Message>(
+pub fn encode_response(
     key: ApiKey,
     version: i16,
     correlation_id: i32,
-    response: &M,
+    response: &dyn AnyMessage,
 ) -> Result<Frame, EncodeError> {
     let mut w = Writer::new();
     w.i32(correlation_id);
     if key.response_header_version(version) > 0 {
         w.uvarint(0);
     }
-    response.encode(&mut w, version)?;
+    response.write(&mut w, version)?;
     finish(w)
 }
 

@@ -206,18 +206,28 @@ impl Reader {
         min_size: usize,
         mut read: impl FnMut(&mut Reader) -> Result<T, DecodeError>,
     ) -> Result<Option<Vec<T>>, DecodeError> {
+        let Some(count) = self.array_length(flexible, min_size, size_of::<T>())? else { return Ok(None) };
+        let mut elements = Vec::with_capacity(count);
+        for _ in 0..count {
+            elements.push(read(self)?);
+        }
+        Ok(Some(elements))
+    }
+
+    fn array_length(
+        &mut self,
+        flexible: bool,
+        min_size: usize,
+        element_bytes: usize,
+    ) -> Result<Option<usize>, DecodeError> {
         let Some(length) = self.length(flexible, false)? else { return Ok(None) };
         let count = length as usize;
         if count > self.remaining() / min_size.max(1) || count > MAX_ARRAY_ELEMENTS {
             return Err(DecodeError::BadLength { what: "array", length, left: self.remaining(), at: self.position });
         }
         // An element may take more space in memory than in the frame, so the total is limited.
-        self.afford(count.saturating_mul(size_of::<T>()))?;
-        let mut elements = Vec::with_capacity(count);
-        for _ in 0..count {
-            elements.push(read(self)?);
-        }
-        Ok(Some(elements))
+        self.afford(count.saturating_mul(element_bytes))?;
+        Ok(Some(count))
     }
 
     /// Reads an array. `min_size` is the smallest encoded size of an element.

@@ -7,6 +7,7 @@ use raftsman_broker::BrokerHandle;
 use raftsman_config::{ServerConfig, Settings};
 use raftsman_controller::ControllerHandle;
 use raftsman_http::{HttpThread, Measured, NodeHandles, Status};
+use raftsman_net::runtime::{block_on, current_thread};
 use tokio::sync::{oneshot, watch};
 
 use crate::certificates::Certificates;
@@ -36,9 +37,9 @@ impl Supervisor {
     /// Starts the thread. It ends after a failure, or when `stopped` receives a message, which says
     /// whether leaderships are moved to other brokers first.
     pub fn start(mut self, stopped: oneshot::Receiver<bool>) -> std::io::Result<JoinHandle<()>> {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(4).build()?;
+        let runtime = current_thread().max_blocking_threads(4).build()?;
         std::thread::Builder::new().name("supervisor".to_owned()).spawn(move || {
-            runtime.block_on(async move {
+            block_on(&runtime, async move {
                 if let Some((host, port)) = &self.config.health_listener {
                     let node = NodeHandles {
                         status: self.status.subscribe(),

@@ -21,7 +21,8 @@ fn build() -> PathBuf {
     let mut build = cargo();
     build
         .args(["build", "--quiet", "--package", "raftsman-cli"])
-        .args(profile.ends_with("release").then_some("--release"));
+        .arg("--profile")
+        .arg(profile.file_name().filter(|name| *name != "debug").unwrap_or("dev".as_ref()));
     execute(&mut build).expect("the raftsman binary can be built");
     profile.join("raftsman")
 }

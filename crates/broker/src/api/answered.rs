@@ -1,5 +1,7 @@
 use std::time::Duration;
 
+use raftsman_protocol::{AnyMessage, Message};
+
 /// A handler's answer. Most handlers never throttle and return just the response, which converts
 /// into this.
 pub struct Answered<R> {
@@ -12,6 +14,12 @@ pub struct Answered<R> {
 
 impl<R> Answered<R> {
     pub const NOTHING: Answered<R> = Answered { response: None, throttle: Duration::ZERO };
+}
+
+impl<R: Message> Answered<R> {
+    pub(super) fn untyped(self) -> Answered<Box<dyn AnyMessage>> {
+        Answered { response: self.response.map(|response| Box::new(response) as _), throttle: self.throttle }
+    }
 }
 
 impl<R> From<R> for Answered<R> {

@@ -1,7 +1,7 @@
 //! All APIs that this broker serves, and how a frame reaches its handler.
 
 use std::net::IpAddr;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use futures::FutureExt;
 use raftsman_metadata::{Operation, Right};
 use raftsman_net::panics::{contain, contain_future};
 use raftsman_net::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
-use raftsman_protocol::{ApiKey, Frame, Message, Reader, Request, RequestHeader, encode_response};
+use raftsman_protocol::{AnyMessage, ApiKey, Frame, Reader, Request, RequestHeader, encode_response};
 use raftsman_types::Caller;
 
 use super::authorize::Refusable;
@@ -95,7 +95,7 @@ macro_rules! api {
             overlaps: $overlaps,
             rights: &[$((raftsman_metadata::Operation::$operation, raftsman_metadata::ResourceType::$resource)),*],
             begin: |context, call| {
-                Box::pin($wrap(call.$serve($(raftsman_metadata::Operation::$first,)? context, $handle)))
+                $wrap(Box::pin(call.$serve($(raftsman_metadata::Operation::$first,)? context, $handle)))
             },
         }
     };
@@ -104,8 +104,8 @@ macro_rules! api {
 pub(super) use api;
 
 /// Answers a request that only reads.
-pub(super) async fn reading(answer: impl Future<Output = Result<Reply, CloseReason>>) -> Result<Reply, CloseReason> {
-    contain_future("a request that only reads", answer).await?
+pub(super) fn reading(answer: Answer) -> Answer {
+    Box::pin(async { contain_future("a request that only reads", answer).await? })
 }
 
 /// All APIs that this broker serves. ApiVersions is computed from this table.
@@ -245,6 +245,15 @@ impl<S> Api<S> {
     }
 }
 
+type Handled = Result<Answered<Box<dyn AnyMessage>>, CloseReason>;
+
+/// As in Kafka, bytes after the request are ignored. They are released, so that the request is the only
+/// owner of its frame.
+pub(super) fn decode<R: Request>(mut body: Reader, version: i16) -> Result<R, CloseReason> {
+    contain("decoding a request", || R::decode(&mut body, version))?
+        .map_err(|e| CloseReason::because(format!("a malformed {} request of version {version}: {e}", R::KEY)))
+}
+
 impl Call {
     /// Decodes the request, calls its handler, and encodes the answer. In every version the answer
     /// leaves at once, with the longest pause that a quota asks for (KIP-219).
@@ -253,29 +262,39 @@ impl Call {
         context: Arc<Context<S>>,
         handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, CloseReason>,
     ) -> Result<Reply, CloseReason> {
+        let (body, version) = (self.take_body(), self.version);
+        let handling = pin!(async { Ok(handle(&context, decode(body, version)?, version).await?.into().untyped()) });
+        self.complete(R::KEY, &context.quotas, context.state.requests(), handling).await
+    }
+
+    /// The part of [`Call::serve`] that is the same for all APIs.
+    async fn complete(
+        &self,
+        key: ApiKey,
+        quotas: &CallerQuotas,
+        metrics: &RequestMetrics,
+        handling: Pin<&mut dyn Future<Output = Handled>>,
+    ) -> Result<Reply, CloseReason> {
         let began = Instant::now();
-        let quotas = &context.quotas;
-        let for_bytes =
-            if R::KEY == ApiKey::Produce { quotas.charge_produce(self.request_bytes) } else { Duration::ZERO };
-        let handling = async { handle(&context, self.decode()?, self.version).await.map(Into::into) };
-        let (answered, for_time) = quotas.charge_time(pin!(handling)).await;
+        let for_bytes = if key == ApiKey::Produce { quotas.charge_produce(self.request_bytes) } else { Duration::ZERO };
+        let (answered, for_time) = quotas.charge_time(handling).await;
         let Answered { response, throttle } = answered?;
-        context.state.requests().answered(R::KEY, began.elapsed(), response.as_ref());
-        let for_mutations = quotas.told_by_controller(response.as_ref().map_or(0, Message::throttle_time_ms));
+        metrics.answered(key, began.elapsed(), response.as_deref());
+        let for_mutations = quotas.told_by_controller(response.as_deref().map_or(0, AnyMessage::throttle_ms));
         let pause = throttle.max(for_bytes).max(for_time).max(for_mutations);
         let throttle = pause.min(MUTE_MAX);
         let Some(mut response) = response else { return Ok(Reply { frame: None, throttle }) };
-        response.set_throttle_time_ms(i32::try_from(pause.as_millis()).unwrap_or(i32::MAX));
-        Ok(Reply { frame: Some(quotas.charge_time_later(|| self.respond(R::KEY, &response))?), throttle })
+        response.set_throttle_ms(i32::try_from(pause.as_millis()).unwrap_or(i32::MAX));
+        Ok(Reply { frame: Some(quotas.charge_time_later(|| self.respond(key, &*response))?), throttle })
     }
 
     /// Serves a request if its caller has this right on the resource that it names.
-    pub(super) async fn serve_if<S: Node, R: Refusable, A: Into<Answered<R::Response>>>(
+    pub(super) fn serve_if<S: Node, R: Refusable, A: Into<Answered<R::Response>>>(
         self,
         operation: Operation,
         context: Arc<Context<S>>,
         handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, CloseReason>,
-    ) -> Result<Reply, CloseReason> {
+    ) -> impl Future<Output = Result<Reply, CloseReason>> {
         let checked =
             async move |ctx: &Context<S>, request: R, version: i16| -> Result<Answered<R::Response>, CloseReason> {
                 if ctx.is_authorized(operation, request.resource()) {
@@ -284,19 +303,14 @@ impl Call {
                 let error = request.resource().refusal();
                 request.refusal(version, error).map(Answered::from)
             };
-        self.serve::<S, R, Answered<R::Response>>(context, checked).await
+        self.serve::<S, R, Answered<R::Response>>(context, checked)
     }
 
-    pub(super) fn decode<R: Request>(&mut self) -> Result<R, CloseReason> {
-        // As in Kafka, bytes after the request are ignored. They are released, so that the request
-        // is the only owner of its frame.
-        let mut body = std::mem::replace(&mut self.body, Reader::new(Bytes::new()));
-        contain("decoding a request", || R::decode(&mut body, self.version))?.map_err(|e| {
-            CloseReason::because(format!("a malformed {} request of version {}: {e}", R::KEY, self.version))
-        })
+    pub(super) fn take_body(&mut self) -> Reader {
+        std::mem::replace(&mut self.body, Reader::new(Bytes::new()))
     }
 
-    pub(super) fn respond<M: Message>(&self, key: ApiKey, response: &M) -> Result<Frame, CloseReason> {
+    pub(super) fn respond(&self, key: ApiKey, response: &dyn AnyMessage) -> Result<Frame, CloseReason> {
         contain("encoding a response", || encode_response(key, self.version, self.correlation_id, response))?.map_err(
             |e| CloseReason::because(format!("the {key} response cannot be encoded in version {}: {e}", self.version)),
         )

@@ -23,7 +23,7 @@ pub(super) fn refuse(key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseRe
     if key != ApiKey::Metadata {
         return Err(not_yet());
     }
-    let request: MetadataRequest = call.decode()?;
+    let request: MetadataRequest = super::registry::decode(call.take_body(), call.version)?;
     let named: Vec<_> = request.topics.unwrap_or_default().into_iter().filter(|topic| topic.name.is_some()).collect();
     if named.is_empty() {
         return Err(not_yet());

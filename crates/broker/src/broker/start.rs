@@ -6,6 +6,7 @@ use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::RealFs;
 use raftsman_metadata::{Listener, MetadataDelta, MetadataImage};
 use raftsman_net::listener::{Acceptor, serve_broker};
+use raftsman_net::runtime::{block_on, boxed, current_thread, multi_thread};
 use raftsman_net::{Mechanism, NetworkThreads};
 use raftsman_types::{BrokerEpoch, IncarnationId, Uuid};
 use tokio::runtime::{Handle, Runtime};
@@ -121,12 +122,13 @@ pub(super) fn start(
     };
     let publisher = follow_metadata(&state, &lifecycle)?;
     join_cluster(&state, &lifecycle, wishes);
-    lifecycle.spawn(free_clients_of_stuck_writes(
+    lifecycle.spawn(boxed(free_clients_of_stuck_writes(
         state.replicas.stuck_writes(),
         state.metadata.clone(),
         threads.clone(),
-    ));
-    let opening = lifecycle.spawn(accept_when_admitted(acceptors, state.broker_status.status_changes(), set_ready));
+    )));
+    let opening =
+        lifecycle.spawn(boxed(accept_when_admitted(acceptors, state.broker_status.status_changes(), set_ready)));
     let parts = Parts { state, threads, opening, lifecycle, background, publisher };
     Ok(BrokerHandle::new(parts, addresses, ready, wants_shutdown))
 }
@@ -150,12 +152,7 @@ fn settle_listeners(config: &mut BrokerConfig, bound: &[BoundListener]) -> Resul
 }
 
 fn runtime(name: &str, threads: usize) -> std::io::Result<Runtime> {
-    tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(threads)
-        .max_blocking_threads(DISK_READERS_MAX)
-        .thread_name(name)
-        .enable_all()
-        .build()
+    multi_thread(name, threads).max_blocking_threads(DISK_READERS_MAX).build()
 }
 
 fn open_replicas(
@@ -225,11 +222,11 @@ fn acceptors(
 pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
     let (set_current, is_current) = watch::channel(false);
     let (mut images, broker_status) = (state.metadata.subscribe(), state.broker_status.clone());
-    tokio::spawn(async move {
+    tokio::spawn(boxed(async move {
         if images.wait_for(|image| broker_status.is_registered_in(image)).await.is_ok() {
             set_current.send_replace(true);
         }
-    });
+    }));
     is_current
 }
 
@@ -251,7 +248,7 @@ async fn accept_when_admitted(
     drop(soon);
     let mut accepting = tokio::task::JoinSet::new();
     for acceptor in acceptors {
-        accepting.spawn(acceptor);
+        accepting.spawn(boxed(acceptor));
     }
     if statuses.wait_for(|status| status.unfenced).await.is_ok() {
         set_ready.send_replace(true);
@@ -281,21 +278,22 @@ fn follow_metadata(state: &Arc<BrokerState>, lifecycle: &Runtime) -> Result<std:
     let controllers = state.controller.controllers().clone();
     let (watch, images) = MetadataWatch::new(controllers, state.broker_status.clone());
     let broker_status = state.broker_status.clone();
-    lifecycle.spawn(async move { broker_status.fail(watch.follow().await) });
+    lifecycle.spawn(boxed(async move { broker_status.fail(watch.follow().await) }));
     let subscribers: Vec<Arc<dyn MetadataSubscriber>> =
         vec![Arc::new(Replicas(state.clone())), Arc::new(Coordinators(state.clone()))];
     let publisher = Publisher::new(state.metadata.clone(), subscribers);
-    let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+    let runtime = current_thread().build()?;
     let thread = std::thread::Builder::new().name("metadata".to_owned());
     let broker_status = state.broker_status.clone();
-    Ok(thread.spawn(move || runtime.block_on(publisher.run(broker_status, images)))?)
+    Ok(thread.spawn(move || block_on(&runtime, publisher.run(broker_status, images)))?)
 }
 
 fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: watch::Receiver<bool>) {
     let controller = state.controller.clone();
-    lifecycle.spawn(async move { controller.report_directories().await });
+    lifecycle.spawn(boxed(async move { controller.report_directories().await }));
     let shared = state.clone();
-    lifecycle.spawn(async move { report_removals(&shared.replicas, &shared.controller, &shared.metadata).await });
+    lifecycle
+        .spawn(boxed(async move { report_removals(&shared.replicas, &shared.controller, &shared.metadata).await }));
     let session = Session {
         client: state.controller.clone(),
         broker_status: state.broker_status.clone(),
@@ -306,7 +304,7 @@ fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: w
         session_timeout: Duration::from_millis(state.config.session_timeout_ms),
         wants_shutdown,
     };
-    lifecycle.spawn(session.run());
+    lifecycle.spawn(boxed(session.run()));
 }
 
 fn registration(state: &BrokerState) -> Registration {

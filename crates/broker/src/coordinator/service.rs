@@ -7,6 +7,7 @@ use raftsman_coordinator::groups::{
     self, Call, ConsumerGroupConfig, CoordinatorConfig, Groups, Reply, Request, ShareGroupConfig, StreamsGroupConfig,
 };
 use raftsman_metadata::{MetadataDelta, MetadataImage};
+use raftsman_net::runtime::boxed;
 use raftsman_protocol::messages::list_groups::ListedGroup;
 use raftsman_replica::{ReplicaManager, SystemClock, TransactionMarker};
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerId, TopicIdPartition};
@@ -81,7 +82,7 @@ impl CoordinatorService {
     ) -> CoordinatorService {
         let shell = Shell::Running(tokio.clone(), dial);
         let runtime = Runtime::new(shell, log, machine, config, Arc::new(SystemClock::start()));
-        tokio.spawn(timer::run(Arc::downgrade(&runtime)));
+        tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
         CoordinatorService::with(runtime)
     }
 

@@ -5,6 +5,7 @@ use futures::{StreamExt, stream};
 use raftsman_coordinator::groups::NewSharePartitions;
 use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, ShareState};
 use raftsman_metadata::{MetadataDelta, MetadataImage};
+use raftsman_net::runtime::boxed;
 use raftsman_replica::{ReplicaManager, SystemClock};
 use raftsman_types::{BrokerId, ErrorCode};
 use tokio::runtime::Handle;
@@ -42,8 +43,8 @@ impl ShareStateService {
         };
         let shell = Shell::Running(tokio.clone(), Arc::new(|_, call| match call {}));
         let runtime = Runtime::new(shell, Arc::new(replicas), (), shared, Arc::new(SystemClock::start()));
-        tokio.spawn(timer::run(Arc::downgrade(&runtime)));
-        tokio.spawn(pruning::run(Arc::downgrade(&runtime)));
+        tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
+        tokio.spawn(boxed(pruning::run(Arc::downgrade(&runtime))));
         ShareStateService { runtime, own_id: config.node_id, peers, creation: Arc::default() }
     }
 

@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use raftsman_coordinator::runtime::Machine;
+use raftsman_net::runtime::boxed;
 use rand::Rng;
 use rand::rngs::StdRng;
 use tokio::runtime::Handle;
@@ -47,7 +48,7 @@ impl<M: Machine> Shell<M> {
     /// Starts loading a shard's log.
     pub fn load(&self, runtime: &Arc<Runtime<M>>, driver: Arc<ShardDriver<M>>) {
         match self {
-            Shell::Running(tokio, _) => drop(tokio.spawn(loader::run(Arc::clone(runtime), driver))),
+            Shell::Running(tokio, _) => drop(tokio.spawn(boxed(loader::run(Arc::clone(runtime), driver)))),
             Shell::Stepped(work) => work.lock().loads.push(driver),
         }
     }
@@ -55,7 +56,7 @@ impl<M: Machine> Shell<M> {
     /// Starts waiting for the commits of a shard's writes.
     pub fn follow_commits(&self, driver: Arc<ShardDriver<M>>) {
         match self {
-            Shell::Running(tokio, _) => drop(tokio.spawn(driver.follow_commits())),
+            Shell::Running(tokio, _) => drop(tokio.spawn(boxed(driver.follow_commits()))),
             Shell::Stepped(work) => work.lock().commits.push(driver),
         }
     }
@@ -65,7 +66,7 @@ impl<M: Machine> Shell<M> {
         match self {
             Shell::Running(tokio, dial) => {
                 let answer = dial(driver.leader_epoch, call);
-                drop(tokio.spawn(async move { driver.answered(incarnation, answer.await) }));
+                drop(tokio.spawn(boxed(async move { driver.answered(incarnation, answer.await) })));
             }
             Shell::Stepped(work) => work.lock().calls.push(OpenCall { driver, incarnation, call }),
         }

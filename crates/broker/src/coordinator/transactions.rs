@@ -8,6 +8,7 @@ use raftsman_coordinator::transactions::{
     Transactions,
 };
 use raftsman_metadata::{MetadataDelta, MetadataImage, features};
+use raftsman_net::runtime::boxed;
 use raftsman_replica::{ReplicaManager, SystemClock};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, ProducerId};
 use tokio::runtime::Handle;
@@ -76,7 +77,7 @@ impl TransactionService {
         let shell = Shell::Running(tokio.clone(), dial(producer_ids, markers.clone()));
         let machine = config.transactions.machine.clone();
         let runtime = Runtime::new(shell, Arc::new(replicas), machine, shared, Arc::new(SystemClock::start()));
-        tokio.spawn(timer::run(Arc::downgrade(&runtime)));
+        tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
         let elsewhere = Batches::new(peers.clone(), tokio);
         TransactionService { runtime, own_id, peers, markers, elsewhere, creation: Arc::default() }
     }

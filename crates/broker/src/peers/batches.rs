@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use raftsman_net::runtime::boxed;
 use raftsman_types::{BrokerId, ErrorCode};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
@@ -75,7 +76,7 @@ impl<I: BatchItem> Batches<I> {
     fn start(self: &Arc<Self>, broker: BrokerId, queue: &mut Queue<I>) {
         if !queue.waiting.is_empty() && !queue.is_asking && queue.slow < SLOW_MAX {
             queue.is_asking = true;
-            self.tokio.spawn(Arc::clone(self).ask_all(broker));
+            self.tokio.spawn(boxed(Arc::clone(self).ask_all(broker)));
         }
     }
 

@@ -67,7 +67,7 @@ impl CallerQuotas {
     }
 
     /// Runs a request and charges the time in its polls. Waiting is free.
-    pub(crate) async fn charge_time<T>(&self, mut request: Pin<&mut impl Future<Output = T>>) -> (T, Duration) {
+    pub(crate) async fn charge_time<T>(&self, mut request: Pin<&mut dyn Future<Output = T>>) -> (T, Duration) {
         let Some((node, quota)) = self.get(|limits| &limits.request_time) else {
             return (request.await, Duration::ZERO);
         };

@@ -21,6 +21,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use raftsman_net::panics::contain;
+use raftsman_net::runtime::boxed;
 use raftsman_protocol::messages::create_topics::CreatableTopic;
 use raftsman_replica::ReplicaManager;
 use raftsman_schemas::registry::{Registry, Response, Right, Subject, TOPIC, UnfitTopic};
@@ -128,7 +129,7 @@ impl SchemaService {
 
     /// Follows `_schemas` from now on, until the broker stops.
     pub fn follow(&self) {
-        self.0.following.call_once(|| drop(self.0.runtime.spawn(follower::run(self.clone()))));
+        self.0.following.call_once(|| drop(self.0.runtime.spawn(boxed(follower::run(self.clone())))));
     }
 
     /// This broker's copy, which may be behind. `None` until it is loaded.

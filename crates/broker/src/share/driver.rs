@@ -5,6 +5,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::{DeadLetters, KeptPartition, Limits, SharePartition};
 use raftsman_coordinator::share_state::{Action, Key, NOT_BEGUN, Request};
+use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_replica::{Clock, DataWaker, Isolation, ReplicaManager, ReplicaRole, SystemClock};
 use raftsman_settings::ShareBegin;
@@ -135,10 +136,10 @@ impl Driver {
             return (result, after);
         }
         if inner.kept.begin_writing() {
-            self.shared.tokio.spawn(Arc::clone(self).store_changes());
+            self.shared.tokio.spawn(boxed(Arc::clone(self).store_changes()));
         }
         if inner.kept.machine().dead_letters().is_some() && !std::mem::replace(&mut inner.is_archiving, true) {
-            self.shared.tokio.spawn(Arc::clone(self).archive());
+            self.shared.tokio.spawn(boxed(Arc::clone(self).archive()));
         }
         (result, after)
     }

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use raftsman_net::runtime::boxed;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::complain;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -23,14 +24,14 @@ impl Interrupt {
         let listen = |kind| signal(kind).map_err(Failure::system("cannot listen for signals"));
         let mut signals = [listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?];
         let (sender, asked) = watch::channel(false);
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             next(&mut signals).await;
             complain!("\nStopping: cancelling ongoing moves. Press Ctrl-C again to leave them running.");
             sender.send_replace(true);
             next(&mut signals).await;
             complain!("Moves continue with their throttles: `raftsman balance --cancel` cancels them.");
             std::process::exit(i32::from(INTERRUPTED));
-        });
+        }));
         Ok(Interrupt { asked })
     }
 

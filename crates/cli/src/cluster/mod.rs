@@ -54,7 +54,7 @@ pub struct Arguments {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
     /// Directory for the nodes' data and logs. An existing cluster in it is restarted.
-    #[arg(long, value_name = "FOLDER", default_value = "./raftsman-data")]
+    #[arg(long, value_name = "DIR", default_value = "./raftsman-data")]
     dir: PathBuf,
     /// Client port of the first node. Other nodes use the following ports; controller ports are
     /// 1000 higher.
@@ -77,13 +77,10 @@ fn key_value(text: &str) -> Result<(String, String), String> {
 
 /// Runs the cluster until Ctrl-C or SIGTERM. To be called on the main thread, outside of any runtime.
 pub fn run(arguments: Arguments) -> ExitCode {
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => return fail(&format!("cannot start: {error}")),
-    };
-    match runtime.block_on(run_cluster(&arguments)) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => fail(&error),
+    match raftsman_net::runtime::run(run_cluster(&arguments)) {
+        Ok(Ok(())) => ExitCode::SUCCESS,
+        Ok(Err(error)) => fail(&error),
+        Err(error) => fail(&format!("cannot start: {error}")),
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use raftsman_client::{Client, Delivery, Producer, ProducerOptions, ProducerRecord};
+use raftsman_net::runtime::boxed;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
@@ -48,8 +49,8 @@ impl Load {
                 interval: Duration::from_secs_f64(f64::from(partitions) / f64::from(rate)),
                 progress: progress.clone(),
             };
-            tasks.spawn(stream.run(deliveries, stopped.clone()));
-            tasks.spawn(await_deliveries(to_await, progress.clone()));
+            tasks.spawn(boxed(stream.run(deliveries, stopped.clone())));
+            tasks.spawn(boxed(await_deliveries(to_await, progress.clone())));
         }
         Load { producer, stop, tasks }
     }

@@ -72,16 +72,8 @@ impl Arguments {
 
 /// Plays the demo. To be called on the main thread, outside of any runtime.
 pub fn run(arguments: Arguments) -> ExitCode {
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            complain!("raftsman demo: cannot start: {error}");
-            return ExitCode::FAILURE;
-        }
-    };
-    let ending = runtime.block_on(play(arguments.plan()));
-    // Tasks that still run are no longer needed.
-    runtime.shutdown_background();
+    let ending = raftsman_net::runtime::run(play(arguments.plan()))
+        .unwrap_or_else(|error| Err(format!("cannot start: {error}")));
     match ending {
         Ok(Ending::Good) => ExitCode::SUCCESS,
         Ok(Ending::Bad) => ExitCode::FAILURE,

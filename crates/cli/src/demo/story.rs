@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, ClientOptions, NewTopic, Security};
+use raftsman_net::runtime::boxed;
 use tokio::task::JoinSet;
 
 use super::kill_choice::{KillKind, choose};
@@ -77,10 +78,10 @@ impl Story {
         self.progress.lock().started = Instant::now();
         // Aborted when this function ends, however it does.
         let mut background = JoinSet::new();
-        let show = background.spawn(self.screen.show(self.progress.clone()));
+        let show = background.spawn(boxed(self.screen.show(self.progress.clone())));
         let reading = self.client("demo-consumer")?;
         let partitions = self.plan.partitions;
-        background.spawn(follow(reading, self.topic.clone(), partitions, self.progress.clone()));
+        background.spawn(boxed(follow(reading, self.topic.clone(), partitions, self.progress.clone())));
         let load = Load::start(client, &self.topic, partitions, self.plan.rate, &self.progress);
         let kills = self.kill_in_turn().await?;
         self.settle(load).await?;

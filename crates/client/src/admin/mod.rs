@@ -28,6 +28,7 @@ mod users;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
 use raftsman_protocol::{Request, Str};
 use raftsman_types::{ErrorCode, TopicPartition};
@@ -85,9 +86,7 @@ impl Client {
         let mut retry = Retry::new(self.options(), self.options().api_timeout);
         loop {
             match call().await {
-                Err(error) if error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition) => {
-                    retry.pause(|| format!("{what}: {error}")).await?;
-                }
+                Err(error) => pause_or_fail(&mut retry, what, error).await?,
                 done => return done,
             }
         }
@@ -114,16 +113,18 @@ impl Client {
         self.find_coordinator(CoordinatorKey::Transaction(transactional_id)).await
     }
 
-    async fn find_coordinator(&self, key: CoordinatorKey<'_>) -> Result<i32, ClientError> {
-        let (key_type, key, what) = match key {
-            CoordinatorKey::Group(id) => (0, id, "group"),
-            CoordinatorKey::Transaction(id) => (1, id, "transactional id"),
-        };
-        let request = FindCoordinatorRequest { key: Str::copy_from(key), key_type, ..Default::default() };
-        let answer = self.any_connection().await?.request(&request, FIND_COORDINATOR_VERSION).await?;
-        let what = || format!("the coordinator of {what} {key}");
-        check(answer.error_code, answer.error_message.as_deref(), what)?;
-        Ok(answer.node_id)
+    fn find_coordinator<'a>(&'a self, key: CoordinatorKey<'a>) -> BoxFuture<'a, Result<i32, ClientError>> {
+        Box::pin(async move {
+            let (key_type, key, what) = match key {
+                CoordinatorKey::Group(id) => (0, id, "group"),
+                CoordinatorKey::Transaction(id) => (1, id, "transactional id"),
+            };
+            let request = FindCoordinatorRequest { key: Str::copy_from(key), key_type, ..Default::default() };
+            let answer = self.any_connection().await?.request(&request, FIND_COORDINATOR_VERSION).await?;
+            let what = || format!("the coordinator of {what} {key}");
+            check(answer.error_code, answer.error_message.as_deref(), what)?;
+            Ok(answer.node_id)
+        })
     }
 
     /// A coordinator and the connection to it.
@@ -134,15 +135,17 @@ impl Client {
 
     /// The connection to a broker. The metadata is refreshed once if the broker is unknown. A
     /// client of controllers falls back to any controller.
-    async fn broker(&self, node_id: i32) -> Result<Arc<Connection>, ClientError> {
-        let metadata = self.metadata();
-        if !metadata.brokers.contains_key(&node_id) {
-            let metadata = self.refresh(metadata.version, &[]).await?;
-            if self.options().at_controllers && !metadata.brokers.contains_key(&node_id) {
-                return self.any_connection().await;
+    fn broker(&self, node_id: i32) -> BoxFuture<'_, Result<Arc<Connection>, ClientError>> {
+        Box::pin(async move {
+            let metadata = self.metadata();
+            if !metadata.brokers.contains_key(&node_id) {
+                let metadata = self.refresh(metadata.version, &[]).await?;
+                if self.options().at_controllers && !metadata.brokers.contains_key(&node_id) {
+                    return self.any_connection().await;
+                }
             }
-        }
-        self.connection(node_id, Lane::Ordinary).await
+            self.connection(node_id, Lane::Ordinary).await
+        })
     }
 
     /// Asks the leaders of partitions, again where a leader moved or did not answer. `ask` sends
@@ -198,34 +201,36 @@ impl Client {
     }
 
     /// Partitions by their leaders, and why others have none.
-    async fn leaders_of(
-        &self,
-        partitions: &BTreeSet<TopicPartition>,
-    ) -> (BTreeMap<i32, Vec<TopicPartition>>, BTreeMap<TopicPartition, ClientError>) {
-        let mut topics: Vec<&str> = partitions.iter().map(|at| &*at.topic).collect();
-        topics.dedup();
-        let (mut by_leader, mut failed) = (BTreeMap::<i32, Vec<TopicPartition>>::new(), BTreeMap::new());
-        let metadata = match self.describe_topics(Some(&topics)).await {
-            Ok(metadata) => metadata,
-            Err(error) => return (by_leader, partitions.iter().map(|at| (at.clone(), error.clone())).collect()),
-        };
-        for at in partitions {
-            if let Some(leader) = metadata.leader(&at.topic, at.partition) {
-                by_leader.entry(leader).or_default().push(at.clone());
-                continue;
-            }
-            let topic_error = metadata.topics.get(&at.topic).map(|topic| topic.error);
-            let code = match topic_error.filter(|code| *code != ErrorCode::None) {
-                Some(code) => code,
-                None if metadata.partition(&at.topic, at.partition).is_none() => ErrorCode::UnknownTopicOrPartition,
-                None => ErrorCode::LeaderNotAvailable,
+    fn leaders_of<'a>(
+        &'a self,
+        partitions: &'a BTreeSet<TopicPartition>,
+    ) -> BoxFuture<'a, (BTreeMap<i32, Vec<TopicPartition>>, BTreeMap<TopicPartition, ClientError>)> {
+        Box::pin(async move {
+            let mut topics: Vec<&str> = partitions.iter().map(|at| &*at.topic).collect();
+            topics.dedup();
+            let (mut by_leader, mut failed) = (BTreeMap::<i32, Vec<TopicPartition>>::new(), BTreeMap::new());
+            let metadata = match self.describe_topics(Some(&topics)).await {
+                Ok(metadata) => metadata,
+                Err(error) => return (by_leader, partitions.iter().map(|at| (at.clone(), error.clone())).collect()),
             };
-            let unknown =
-                (code == ErrorCode::UnknownTopicOrPartition).then(|| format!("partition {at} does not exist"));
-            let error = ClientError::server(code.code(), unknown.as_deref(), || format!("the leader of {at}"));
-            failed.insert(at.clone(), error);
-        }
-        (by_leader, failed)
+            for at in partitions {
+                if let Some(leader) = metadata.leader(&at.topic, at.partition) {
+                    by_leader.entry(leader).or_default().push(at.clone());
+                    continue;
+                }
+                let topic_error = metadata.topics.get(&at.topic).map(|topic| topic.error);
+                let code = match topic_error.filter(|code| *code != ErrorCode::None) {
+                    Some(code) => code,
+                    None if metadata.partition(&at.topic, at.partition).is_none() => ErrorCode::UnknownTopicOrPartition,
+                    None => ErrorCode::LeaderNotAvailable,
+                };
+                let unknown =
+                    (code == ErrorCode::UnknownTopicOrPartition).then(|| format!("partition {at} does not exist"));
+                let error = ClientError::server(code.code(), unknown.as_deref(), || format!("the leader of {at}"));
+                failed.insert(at.clone(), error);
+            }
+            (by_leader, failed)
+        })
     }
 
     fn timeout_ms(&self) -> i32 {
@@ -235,6 +240,20 @@ impl Client {
     fn silent(&self, api: &'static str) -> ClientError {
         ClientError::Connection { address: "the broker".to_owned(), cause: format!("its {api} response is empty") }
     }
+}
+
+/// Waits before the next attempt if the error is retriable, and returns the error otherwise.
+fn pause_or_fail<'a>(
+    retry: &'a mut Retry,
+    what: &'a str,
+    error: ClientError,
+) -> BoxFuture<'a, Result<(), ClientError>> {
+    Box::pin(async move {
+        if !error.is_retriable() || error.code() == Some(ErrorCode::UnknownTopicOrPartition) {
+            return Err(error);
+        }
+        retry.pause(|| format!("{what}: {error}")).await
+    })
 }
 
 /// Partitions grouped by topic, as most requests have them.

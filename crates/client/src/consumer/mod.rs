@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::runtime::boxed;
 use raftsman_types::TopicPartition;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -40,7 +41,7 @@ impl Consumer {
         let (fetched, records) = mpsc::channel(BATCHES_AHEAD);
         let fetcher = Fetcher::new(client, options);
         let starts = fetcher.starts.subscribe();
-        let task = tokio::spawn(fetcher.run(to_do, fetched));
+        let task = tokio::spawn(boxed(fetcher.run(to_do, fetched)));
         Consumer { commands, records, starts, task }
     }
 

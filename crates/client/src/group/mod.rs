@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::runtime::BoxFuture;
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::time::Instant;
 
@@ -67,17 +68,19 @@ impl GroupConsumer {
     ///
     /// # Errors
     /// An error that another attempt does not solve.
-    pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ConsumerRecord>, ClientError> {
-        let until = Instant::now() + timeout;
-        loop {
-            self.keep_place().await?;
-            let Some(consumer) = self.consumer.as_mut() else { continue };
-            let left = until.saturating_duration_since(Instant::now());
-            let records = consumer.poll(left.min(self.options.heartbeat_interval)).await?;
-            if !records.is_empty() || Instant::now() >= until {
-                return Ok(records);
+    pub fn poll(&mut self, timeout: Duration) -> BoxFuture<'_, Result<Vec<ConsumerRecord>, ClientError>> {
+        Box::pin(async move {
+            let until = Instant::now() + timeout;
+            loop {
+                self.keep_place().await?;
+                let Some(consumer) = self.consumer.as_mut() else { continue };
+                let left = until.saturating_duration_since(Instant::now());
+                let records = consumer.poll(left.min(self.options.heartbeat_interval)).await?;
+                if !records.is_empty() || Instant::now() >= until {
+                    return Ok(records);
+                }
             }
-        }
+        })
     }
 
     /// The member id and generation that the last records belong to. They change with each new
@@ -196,39 +199,43 @@ impl GroupConsumer {
     ///
     /// # Errors
     /// An error that another attempt does not solve.
-    pub async fn commit(&mut self) -> Result<(), ClientError> {
-        self.commit_at = Instant::now() + self.options.auto_commit_interval;
-        // Start offsets are committed too. The log's end moves, so without them a partition's next
-        // owner would skip the records written since.
-        if self.options.auto_commit && self.consumer_options.offset_reset != OffsetReset::Earliest {
-            for (at, start) in self.consumer.iter().flat_map(Consumer::starts) {
-                self.positions.entry(at).or_insert(start);
+    pub fn commit(&mut self) -> BoxFuture<'_, Result<(), ClientError>> {
+        Box::pin(async move {
+            self.commit_at = Instant::now() + self.options.auto_commit_interval;
+            // Start offsets are committed too. The log's end moves, so without them a partition's next
+            // owner would skip the records written since.
+            if self.options.auto_commit && self.consumer_options.offset_reset != OffsetReset::Earliest {
+                for (at, start) in self.consumer.iter().flat_map(Consumer::starts) {
+                    self.positions.entry(at).or_insert(start);
+                }
             }
-        }
-        let news: BTreeMap<TopicPartition, i64> = self
-            .positions
-            .iter()
-            .filter(|(at, offset)| self.committed.get(at) != Some(offset))
-            .map(|(at, offset)| (at.clone(), *offset))
-            .collect();
-        if news.is_empty() {
-            return Ok(());
-        }
-        if self.membership.commit_offsets(&news).await? {
-            self.committed.extend(news);
-        }
-        Ok(())
+            let news: BTreeMap<TopicPartition, i64> = self
+                .positions
+                .iter()
+                .filter(|(at, offset)| self.committed.get(at) != Some(offset))
+                .map(|(at, offset)| (at.clone(), *offset))
+                .collect();
+            if news.is_empty() {
+                return Ok(());
+            }
+            if self.membership.commit_offsets(&news).await? {
+                self.committed.extend(news);
+            }
+            Ok(())
+        })
     }
 
     /// Commits and leaves the group, so that the other members get the partitions at once.
     ///
     /// # Errors
     /// The commit failed. The group then notices the absence after the session timeout.
-    pub async fn close(mut self) -> Result<(), ClientError> {
-        if self.options.auto_commit {
-            self.commit().await?;
-        }
-        self.membership.leave().await;
-        Ok(())
+    pub fn close(mut self) -> BoxFuture<'static, Result<(), ClientError>> {
+        Box::pin(async move {
+            if self.options.auto_commit {
+                self.commit().await?;
+            }
+            self.membership.leave().await;
+            Ok(())
+        })
     }
 }

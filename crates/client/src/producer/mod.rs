@@ -11,6 +11,7 @@ mod sender;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use raftsman_net::runtime::boxed;
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -137,7 +138,7 @@ impl Producer {
         let (client, options) = (self.client.clone(), self.options.clone());
         let sender = PartitionSender::new(client, options, self.identities.clone(), at.clone(), queued);
         let sender = sender.in_transactions(self.transactions.clone());
-        state.senders.spawn(sender.run());
+        state.senders.spawn(boxed(sender.run()));
         state.queues.insert(at, queue.clone());
         queue
     }

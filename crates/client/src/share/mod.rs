@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::runtime::{BoxFuture, boxed};
 use raftsman_protocol::messages::share_acknowledge::ShareAcknowledgeResponse;
 use raftsman_protocol::messages::share_fetch::ShareFetchResponse;
 use raftsman_protocol::messages::share_group_heartbeat::ShareGroupHeartbeatResponse;
@@ -136,22 +137,24 @@ impl ShareConsumer {
     ///
     /// # Errors
     /// An error that another attempt does not solve.
-    pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ShareRecord>, ClientError> {
-        let deadline = Instant::now() + timeout;
-        loop {
-            let wake = self.send_requests(Instant::now()).min(deadline);
-            let answer = tokio::select! {
-                Some(answer) = self.requests.join_next() => answer.ok(),
-                () = tokio::time::sleep_until(wake) => None,
-            };
-            let records = match answer {
-                Some(answer) => self.take(answer)?,
-                None => Vec::new(),
-            };
-            if !records.is_empty() || Instant::now() >= deadline {
-                return Ok(records);
+    pub fn poll(&mut self, timeout: Duration) -> BoxFuture<'_, Result<Vec<ShareRecord>, ClientError>> {
+        Box::pin(async move {
+            let deadline = Instant::now() + timeout;
+            loop {
+                let wake = self.send_requests(Instant::now()).min(deadline);
+                let answer = tokio::select! {
+                    Some(answer) = self.requests.join_next() => answer.ok(),
+                    () = tokio::time::sleep_until(wake) => None,
+                };
+                let records = match answer {
+                    Some(answer) => self.take(answer)?,
+                    None => Vec::new(),
+                };
+                if !records.is_empty() || Instant::now() >= deadline {
+                    return Ok(records);
+                }
             }
-        }
+        })
     }
 
     /// Acknowledges a record. The next call of [`poll`](Self::poll) or [`close`](Self::close) sends
@@ -187,12 +190,12 @@ impl ShareConsumer {
         for (broker, session) in &mut self.sessions {
             let Some(request) = session.close(&self.options.group_id, &member) else { continue };
             let (client, broker) = (self.client.clone(), *broker);
-            self.requests.spawn(async move {
+            self.requests.spawn(boxed(async move {
                 let answer = async {
                     client.connection(broker, Lane::Fetch).await?.request(&request, ACKNOWLEDGE_VERSION).await
                 };
                 FinishedRequest::Acknowledge(broker, answer.await)
-            });
+            }));
         }
         let mut next = Instant::now();
         while let Some(request) = self.membership.leave(&self.options.group_id).filter(|_| next < deadline) {
@@ -257,13 +260,13 @@ impl ShareConsumer {
             let request = session.fetch(&self.options, &member, partitions);
             let (client, broker) = (self.client.clone(), *broker);
             let patience = self.client.options().request_timeout + self.options.max_wait;
-            self.requests.spawn(async move {
+            self.requests.spawn(boxed(async move {
                 let answer = async {
                     let connection = client.connection(broker, Lane::Fetch).await?;
                     connection.request_slow(&request, FETCH_VERSION, patience).await
                 };
                 FinishedRequest::Fetch(broker, answer.await)
-            });
+            }));
         }
         next
     }
@@ -285,19 +288,19 @@ impl ShareConsumer {
     fn spawn_refresh(&mut self) {
         self.metadata.is_asking = true;
         let (client, topics) = (self.client.clone(), self.topics.clone());
-        self.requests.spawn(async move {
+        self.requests.spawn(boxed(async move {
             let names: Vec<&str> = topics.iter().map(|topic| &**topic).collect();
             FinishedRequest::Metadata(client.refresh(client.metadata().version, &names).await)
-        });
+        }));
     }
 
     fn spawn_heartbeat(&mut self, request: membership::Heartbeat) {
         let group = Coordinated::Group(self.options.group_id.clone());
         let mut coordinator = Coordinator::new(self.client.clone(), group, Lane::Group);
-        self.requests.spawn(async move {
+        self.requests.spawn(boxed(async move {
             let answer = async { coordinator.connection().await?.request(&request, membership::VERSION).await };
             FinishedRequest::Heartbeat(answer.await)
-        });
+        }));
     }
 
     fn settle(

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::Stream;
+use raftsman_net::runtime::boxed;
 use raftsman_protocol::ApiKey;
 use raftsman_rpc::controller as pb;
 use raftsman_rpc::controller::controller_server::{self, ControllerServer};
@@ -165,7 +166,7 @@ impl controller_server::Controller for ControllerService {
         self.check_cluster(&request.cluster_id)?;
         let (updates, receiver) = mpsc::channel(watcher::UPDATES_LIMIT);
         let (feed, stalled) = (self.quorum.feed().clone(), self.quorum.watch_stalls());
-        self.feeders.spawn(watcher::feed_watcher(feed, request.from_version, stalled, updates));
+        self.feeders.spawn(boxed(watcher::feed_watcher(feed, request.from_version, stalled, updates)));
         Ok(Response::new(Box::pin(ReceiverStream::new(receiver))))
     }
 

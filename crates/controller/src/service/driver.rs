@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage};
+use raftsman_net::runtime::boxed;
 use raftsman_types::MonotonicTime;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -262,7 +263,7 @@ impl Driver {
             Effect::Probe { probe, host, port } => self.probe(probe, host, port),
             Effect::PlanMoves(image) => self.plan_moves(*image),
             Effect::Active(active) => {
-                let role = if active { "is the active one now" } else { "is no longer the active one" };
+                let role = if active { "is now active" } else { "is no longer active" };
                 tracing::info!(active, "this controller {role}");
                 self.active.send_replace(active);
             }
@@ -277,7 +278,7 @@ impl Driver {
 
     fn propose(&self, proposal: ProposalId, entry: MetadataEntry) {
         let (quorum, done) = (self.quorum.clone(), self.done.clone());
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             let outcome = match quorum.propose(&entry).await {
                 Proposal::Applied { outcome: EntryOutcome::Applied, version } => ProposalOutcome::Applied { version },
                 Proposal::Applied { outcome: EntryOutcome::Stale, .. } => ProposalOutcome::Stale,
@@ -286,12 +287,12 @@ impl Driver {
             };
             // The driver ends only with the controller.
             let _ = done.send(TaskResult::Proposed { proposal, outcome });
-        });
+        }));
     }
 
     fn probe(&self, probe: ProbeId, host: Arc<str>, port: u16) {
         let (quorum, done) = (self.quorum.clone(), self.done.clone());
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             // Brokers are assumed to be about as far away as controllers.
             let result = match dial(&host, port, quorum.with_distance(PROBE_TIMEOUT)).await {
                 Dial::Answered => ProbeResult::Answered,
@@ -300,12 +301,12 @@ impl Driver {
             };
             // The driver ends only with the controller.
             let _ = done.send(TaskResult::Probed { probe, result });
-        });
+        }));
     }
 
     fn plan_moves(&self, image: MetadataImage) {
         let (loads, done) = (self.loads.clone(), self.done.clone());
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             let figures = loads.figures(&image).await;
             let planned = tokio::task::spawn_blocking(move || propose_moves(&image, &figures)).await;
             let moves = planned.unwrap_or_else(|error| {
@@ -314,7 +315,7 @@ impl Driver {
             });
             // The driver ends only with the controller.
             let _ = done.send(TaskResult::Planned(moves));
-        });
+        }));
     }
 }
 

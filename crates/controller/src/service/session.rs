@@ -1,6 +1,7 @@
 use std::pin::Pin;
 
 use futures::{Stream, StreamExt, stream};
+use raftsman_net::runtime::boxed;
 use raftsman_rpc::controller as pb;
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
@@ -27,7 +28,7 @@ pub(super) async fn open(
     let (replies, answers) = mpsc::channel(REPLIES_LIMIT);
     let (open, closed) = oneshot::channel();
     inputs.send(Input::StreamOpened { stream, replies, open }).await.map_err(|_| reply::not_active(None))?;
-    tokio::spawn(async move {
+    tokio::spawn(boxed(async move {
         tokio::select! {
             () = carry(stream, heartbeats, &inputs) => {}
             // The driver has closed the stream.
@@ -35,7 +36,7 @@ pub(super) async fn open(
         }
         // The driver ends only with the controller.
         let _ = inputs.send(Input::Session(SessionEvent::StreamBroken { stream })).await;
-    });
+    }));
     let answers = ReceiverStream::new(answers).map(|answer| Ok(reply::heartbeat(answer)));
     let last = stream::once(async move { Err(ended()) });
     Ok(Box::pin(answers.chain(last)))

@@ -19,6 +19,7 @@ use tower::util::MapResponseLayer;
 
 use super::dialer::DIALER;
 use crate::root_cause;
+use crate::runtime::BoxFuture;
 
 pub(super) const NO_URL: &str = "expected a URL that begins with https:// or http://";
 
@@ -81,37 +82,39 @@ impl HttpClient {
 
     /// One attempt: POST with a body, else GET. `below` is an encoded path and query that continue
     /// the URL's path. If it is empty, the URL itself is asked.
-    pub async fn send(
-        &self,
-        below: &str,
-        headers: &[(&str, &str)],
+    pub fn send<'a>(
+        &'a self,
+        below: &'a str,
+        headers: &'a [(&str, &str)],
         body: Option<Bytes>,
-    ) -> Result<(StatusCode, Bytes), HttpError> {
-        // URL normalization would send the request to another resource.
-        if below.split(['/', '?']).any(|segment| matches!(segment, "." | "..")) {
-            return Err(HttpError { text: "a name in a URL cannot be . or ..".to_owned(), is_final: true });
-        }
-        let url = match below {
-            "" => self.uri.to_string(),
-            _ => format!("{}{below}", self.to_string().trim_end_matches('/')),
-        };
-        let connected = Arc::new(Notify::new());
-        let method = if body.is_some() { Method::POST } else { Method::GET };
-        let request = self.client(connected.clone())?.request(method, url).body(body.unwrap_or_default());
-        let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
-        // reqwest's own timeouts cannot start when the connection is established.
-        let HttpLimits { connect_timeout, read_timeout, answer_bytes } = self.limits;
-        let timed_out = async {
-            if timeout(connect_timeout, connected.notified()).await.is_err() {
-                return format!("no connection within {} ms", connect_timeout.as_millis());
+    ) -> BoxFuture<'a, Result<(StatusCode, Bytes), HttpError>> {
+        Box::pin(async move {
+            // URL normalization would send the request to another resource.
+            if below.split(['/', '?']).any(|segment| matches!(segment, "." | "..")) {
+                return Err(HttpError { text: "a name in a URL cannot be . or ..".to_owned(), is_final: true });
             }
-            sleep(read_timeout).await;
-            format!("no response within {} ms", read_timeout.as_millis())
-        };
-        tokio::select! {
-            response = exchange(request, answer_bytes) => response,
-            text = timed_out => Err(HttpError { text, is_final: false }),
-        }
+            let url = match below {
+                "" => self.uri.to_string(),
+                _ => format!("{}{below}", self.to_string().trim_end_matches('/')),
+            };
+            let connected = Arc::new(Notify::new());
+            let method = if body.is_some() { Method::POST } else { Method::GET };
+            let request = self.client(connected.clone())?.request(method, url).body(body.unwrap_or_default());
+            let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+            // reqwest's own timeouts cannot start when the connection is established.
+            let HttpLimits { connect_timeout, read_timeout, answer_bytes } = self.limits;
+            let timed_out = async {
+                if timeout(connect_timeout, connected.notified()).await.is_err() {
+                    return format!("no connection within {} ms", connect_timeout.as_millis());
+                }
+                sleep(read_timeout).await;
+                format!("no response within {} ms", read_timeout.as_millis())
+            };
+            tokio::select! {
+                response = exchange(request, answer_bytes) => response,
+                text = timed_out => Err(HttpError { text, is_final: false }),
+            }
+        })
     }
 
     /// A client for one request, because callers use different runtimes.

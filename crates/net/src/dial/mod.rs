@@ -27,6 +27,7 @@ pub use self::tokens::TokenSource;
 use crate::handshake_threads::HandshakeThreads;
 use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
 use crate::log_rate::log_failed_dial;
+use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
 /// How long the handshake and the login of a gRPC connection may take together.
@@ -87,8 +88,8 @@ impl Security {
 /// # Errors
 /// The name is unknown, or none of its addresses takes the connection. A refused login or
 /// certificate is [`io::ErrorKind::PermissionDenied`].
-pub async fn connect(host: &str, port: u16, security: &Security) -> io::Result<Stream> {
-    security.establish(DIALER.connect(host, port).await?, host, port).await
+pub fn connect<'a>(host: &'a str, port: u16, security: &'a Security) -> BoxFuture<'a, io::Result<Stream>> {
+    Box::pin(async move { security.establish(DIALER.connect(host, port).await?, host, port).await })
 }
 
 /// The addresses of a host, given by name or address.

@@ -11,6 +11,7 @@ use raftsman_types::Backoff;
 use tokio::time::sleep;
 
 use super::http::{HttpClient, HttpLimits, NO_URL};
+use crate::runtime::{block_on, current_thread};
 
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
@@ -123,12 +124,12 @@ impl Provider {
         F: Future<Output = Result<T, ProviderError>>,
     {
         let attempts = || {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+            let runtime = current_thread().build();
             let runtime = runtime.map_err(|error| format!("cannot start a runtime for requests to {self}: {error}"))?;
             let backoff = Backoff { initial: self.timeouts.backoff.max(Duration::from_millis(1)), max: Duration::MAX };
             let (began, mut pause) = (Instant::now(), backoff.initial);
             loop {
-                let error = match runtime.block_on(attempt()) {
+                let error = match block_on(&runtime, attempt()) {
                     Ok(result) => return Ok(result),
                     Err(error) => error,
                 };
@@ -137,7 +138,7 @@ impl Provider {
                     return Err(error.text);
                 }
                 tracing::warn!("startup waits up to {} ms more for {error}", left.as_millis());
-                runtime.block_on(async { sleep(pause.min(left)).await });
+                block_on(&runtime, async { sleep(pause.min(left)).await });
                 pause = backoff.after(pause);
             }
         };

@@ -10,15 +10,16 @@ mod wire;
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use raftsman_protocol::messages::api_versions::ApiVersionsResponse;
-use raftsman_protocol::{ApiKey, Request, Str};
+use raftsman_protocol::{AnyMessage, ApiKey, Request, Str};
 use tokio::time::Instant;
 
 pub use self::pipelined::PipelinedExchange;
 pub(crate) use self::renewal::{Ask, Renewal};
 pub use self::wire::ExchangeError;
-use self::wire::{Encoder, decode, read_frame, write_frame};
+use self::wire::{Encoder, correlate, decode, read_frame, write_frame};
+use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
 /// A connection for one request at a time. The caller sets the limit of time, usually one for
@@ -40,15 +41,26 @@ impl Exchange {
     /// After [`ExchangeError::Io`], or if the future is dropped, the connection cannot be used
     /// again.
     pub async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
-        let (correlation_id, frame) = self.encoder.encode(request, version)?;
-        write_frame(&mut self.stream, frame).await?;
-        // Most answers are small, and what is decoded from one keeps its buffer.
-        let mut buffer = BytesMut::with_capacity(512);
-        let answer = read_frame(&mut self.stream, &mut buffer, self.answer_bytes_max).await?;
-        if !buffer.is_empty() {
-            return Err(ExchangeError::invalid("a response without a request"));
-        }
-        decode::<R>(answer, version, correlation_id)
+        decode::<R>(self.round_trip(R::KEY, request, version).await, version)
+    }
+
+    fn round_trip<'a>(
+        &'a mut self,
+        key: ApiKey,
+        request: &'a dyn AnyMessage,
+        version: i16,
+    ) -> BoxFuture<'a, Result<Bytes, ExchangeError>> {
+        Box::pin(async move {
+            let (correlation_id, frame) = self.encoder.encode(key, request, version)?;
+            write_frame(&mut self.stream, frame).await?;
+            // Most answers are small, and what is decoded from one keeps its buffer.
+            let mut buffer = BytesMut::with_capacity(512);
+            let answer = read_frame(&mut self.stream, &mut buffer, self.answer_bytes_max).await?;
+            if !buffer.is_empty() {
+                return Err(ExchangeError::invalid("a response without a request"));
+            }
+            correlate(answer, correlation_id)
+        })
     }
 
     /// Whether the server has closed the connection, or sent something without a request, or the
@@ -63,7 +75,7 @@ impl Exchange {
 }
 
 impl Ask for Exchange {
-    async fn ask<R: Request + Sync>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
+    async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
         Exchange::ask(self, request, version).await
     }
 }

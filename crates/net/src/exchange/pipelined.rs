@@ -3,13 +3,14 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use raftsman_protocol::{Frame, Request, Str};
+use raftsman_protocol::{AnyMessage, ApiKey, Frame, Request, Str};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
 use super::renewal::{Ask, NoSession, Renewal};
-use super::wire::{Encoder, ExchangeError, decode, read_frame, write_frame};
+use super::wire::{Encoder, ExchangeError, correlate, decode, read_frame, write_frame};
+use crate::runtime::{BoxFuture, boxed};
 use crate::stream::Stream;
 
 /// Requests that may wait for their answers at the same time.
@@ -51,9 +52,9 @@ impl PipelinedExchange {
         let (outgoing, to_write) = mpsc::channel(IN_FLIGHT);
         let (expected, to_read) = mpsc::channel(IN_FLIGHT);
         let sender = Sender { socket: writer, expected, encoder: Encoder::new(client_id.clone()) };
-        let writing = tokio::spawn(sender.write_all(to_write, renewal));
+        let writing = tokio::spawn(boxed(sender.write_all(to_write, renewal)));
         let failure = Arc::default();
-        let reading = tokio::spawn(read_all(reader, to_read, answer_bytes_max, Arc::clone(&failure)));
+        let reading = tokio::spawn(boxed(read_all(reader, to_read, answer_bytes_max, Arc::clone(&failure))));
         PipelinedExchange { encoder: Encoder::new(client_id), outgoing, tasks: [writing, reading], failure }
     }
 
@@ -72,37 +73,46 @@ impl PipelinedExchange {
         version: i16,
         timeout: Duration,
     ) -> Result<R::Response, ExchangeError> {
-        let (reply, answer) = oneshot::channel();
-        let exchange = async {
-            let correlation_id = self.send(request, version, Some(reply)).await?;
-            let frame =
-                answer.await.map_err(|_| self.failure_or("the peer closed the connection before responding"))?;
-            let decoded = decode::<R>(frame, version, correlation_id);
-            if matches!(decoded, Err(ExchangeError::Io(_))) {
+        decode::<R>(self.round_trip(R::KEY, request, version, timeout).await, version)
+    }
+
+    fn round_trip<'a>(
+        &'a self,
+        key: ApiKey,
+        request: &'a dyn AnyMessage,
+        version: i16,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Bytes, ExchangeError>> {
+        Box::pin(async move {
+            let (reply, answer) = oneshot::channel();
+            let exchange = async {
+                let correlation_id = self.send(key, request, version, Some(reply)).await?;
+                let frame =
+                    answer.await.map_err(|_| self.failure_or("the peer closed the connection before responding"))?;
+                correlate(frame, correlation_id).inspect_err(|_| self.close())
+            };
+            tokio::time::timeout(timeout, exchange).await.unwrap_or_else(|_| {
                 self.close();
-            }
-            decoded
-        };
-        tokio::time::timeout(timeout, exchange).await.unwrap_or_else(|_| {
-            self.close();
-            let why = format!("no response to {} within {} ms", R::KEY.name(), timeout.as_millis());
-            Err(io::Error::new(io::ErrorKind::TimedOut, why).into())
+                let why = format!("no response to {} within {} ms", key.name(), timeout.as_millis());
+                Err(io::Error::new(io::ErrorKind::TimedOut, why).into())
+            })
         })
     }
 
     /// Sends a request that the server does not answer (Produce with acks=0).
     pub async fn send_unanswered<R: Request>(&self, request: &R, version: i16) -> Result<(), ExchangeError> {
-        self.send(request, version, None).await.map(|_| ())
+        self.send(R::KEY, request, version, None).await.map(|_| ())
     }
 
     /// Returns the request's correlation id.
-    async fn send<R: Request>(
+    async fn send(
         &self,
-        request: &R,
+        key: ApiKey,
+        request: &dyn AnyMessage,
         version: i16,
         reply: Option<oneshot::Sender<Bytes>>,
     ) -> Result<i32, ExchangeError> {
-        let (correlation_id, frame) = self.encoder.encode(request, version)?;
+        let (correlation_id, frame) = self.encoder.encode(key, request, version)?;
         self.outgoing.send(Outgoing { frame, reply }).await.map_err(|_| self.failure_or("closed"))?;
         Ok(correlation_id)
     }
@@ -154,11 +164,11 @@ impl<W: AsyncWrite + Unpin + Send> Sender<W> {
 }
 
 impl<W: AsyncWrite + Unpin + Send> Ask for Sender<W> {
-    async fn ask<R: Request + Sync>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
-        let (correlation_id, frame) = self.encoder.encode(request, version)?;
+    async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
+        let (correlation_id, frame) = self.encoder.encode(R::KEY, request, version)?;
         let (reply, answer) = oneshot::channel();
         self.write(Outgoing { frame, reply: Some(reply) }).await?;
-        decode::<R>(answer.await.map_err(|_| io::Error::other("closed"))?, version, correlation_id)
+        decode::<R>(correlate(answer.await.map_err(|_| io::Error::other("closed"))?, correlation_id), version)
     }
 }
 

@@ -8,7 +8,7 @@ use super::wire::ExchangeError;
 
 /// A connection that sends nothing else until the answer is there.
 pub(crate) trait Ask: Send {
-    fn ask<R: Request + Sync>(
+    fn ask<R: Request>(
         &mut self,
         request: &R,
         version: i16,

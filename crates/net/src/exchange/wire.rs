@@ -3,7 +3,7 @@ use std::sync::atomic::{AtomicI32, Ordering};
 
 use bytes::{Buf, Bytes, BytesMut};
 use raftsman_protocol::{
-    DecodeError, EncodeError, Frame, Request, RequestHeader, Str, decode_response, encode_request,
+    AnyMessage, ApiKey, DecodeError, EncodeError, Frame, Request, RequestHeader, Str, decode_response, encode_request,
 };
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
@@ -55,17 +55,28 @@ impl Encoder {
     }
 
     /// Returns the request's correlation id and its frame.
-    pub fn encode<R: Request>(&self, request: &R, api_version: i16) -> Result<(i32, Frame), EncodeError> {
+    pub fn encode(&self, key: ApiKey, request: &dyn AnyMessage, api_version: i16) -> Result<(i32, Frame), EncodeError> {
         let correlation_id = self.next_correlation_id.fetch_add(1, Ordering::Relaxed);
         let client_id = self.client_id.clone();
-        let header = RequestHeader { api_key: R::KEY.code(), api_version, correlation_id, client_id };
+        let header = RequestHeader { api_key: key.code(), api_version, correlation_id, client_id };
         Ok((correlation_id, encode_request(&header, request)?))
     }
 }
 
-pub(super) fn decode<R: Request>(frame: Bytes, version: i16, expected_id: i32) -> Result<R::Response, ExchangeError> {
-    let (correlation_id, response) = decode_response::<R>(frame, version)?;
-    if correlation_id == expected_id { Ok(response) } else { Err(ExchangeError::invalid("a response out of order")) }
+/// Returns the response if it has the expected correlation id.
+pub(super) fn correlate(response: Bytes, expected_id: i32) -> Result<Bytes, ExchangeError> {
+    if response.starts_with(&expected_id.to_be_bytes()) {
+        Ok(response)
+    } else {
+        Err(ExchangeError::invalid("a response out of order"))
+    }
+}
+
+pub(super) fn decode<R: Request>(
+    response: Result<Bytes, ExchangeError>,
+    version: i16,
+) -> Result<R::Response, ExchangeError> {
+    Ok(decode_response::<R>(response?, version)?.1)
 }
 
 pub(super) async fn write_frame(socket: &mut (impl AsyncWrite + Unpin), frame: Frame) -> io::Result<()> {

@@ -17,6 +17,7 @@ use crate::dispatcher::Peer;
 use crate::limits::ConnectionPermit;
 use crate::limits::held::Hold;
 use crate::metrics::ListenerMetrics;
+use crate::runtime::boxed;
 use crate::stream::Stream;
 use crate::threads::NetworkThreads;
 
@@ -58,7 +59,7 @@ impl<P: Protocol<Permit = ConnectionPermit> + Clone + 'static> Protocol for Addr
         match arrival {
             Arrival::Admitted(permit) => self.inner.serve(stream, peer, permit),
             Arrival::Held(hold, pause) => {
-                tokio::spawn(self.clone().serve_later(stream, peer, hold, pause));
+                tokio::spawn(boxed(self.clone().serve_later(stream, peer, hold, pause)));
                 Ok(ControlFlow::Continue(()))
             }
         }

@@ -21,6 +21,7 @@ use crate::limits::ConnectionPermit;
 use crate::limits::controller::{ControllerLimiter, ControllerPermit};
 use crate::listener_security::ListenerSecurity;
 use crate::liveness::{PING_INTERVAL, PING_TIMEOUT};
+use crate::runtime::boxed;
 use crate::stream::Stream;
 use crate::threads::NetworkThreads;
 use crate::threads::serve::{HandOver, Http2, ListenerState};
@@ -117,7 +118,7 @@ impl Protocol for ControllerProtocol {
     fn serve(&mut self, stream: Stream, peer: Arc<Peer>, permit: ControllerPermit) -> io::Result<ControlFlow<()>> {
         while self.new.try_join_next().is_some() {}
         let until = Instant::now() + self.limiter.handshake_timeout();
-        self.new.spawn(self.servers.clone().hand_over(stream, peer, permit, until));
+        self.new.spawn(boxed(self.servers.clone().hand_over(stream, peer, permit, until)));
         Ok(ControlFlow::Continue(()))
     }
 }

@@ -28,6 +28,7 @@ use crate::dispatcher::Peer;
 use crate::handshake_threads::HTTP_HANDSHAKES;
 use crate::log_rate::SharedLogLimiter;
 use crate::panics::contain_future;
+use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
 /// Limits that keep clients of an HTTP endpoint from using up the node's resources.
@@ -49,10 +50,12 @@ pub struct IsEncrypted(pub bool);
 
 /// Serves each connection in its own task, until the future is dropped. A panic in the router ends
 /// one request, so it must leave changes of replicated state to other tasks.
-pub async fn serve_http(acceptor: Acceptor, router: Router, limits: HttpLimits) {
-    let router = router.layer(axum::middleware::from_fn(contain_request));
-    let tls = acceptor.https.clone();
-    acceptor.run(HttpProtocol { router, limits, tls, open: VecDeque::new() }).await;
+pub fn serve_http(acceptor: Acceptor, router: Router, limits: HttpLimits) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let router = router.layer(axum::middleware::from_fn(contain_request));
+        let tls = acceptor.https.clone();
+        acceptor.run(HttpProtocol { router, limits, tls, open: VecDeque::new() }).await;
+    })
 }
 
 struct HttpProtocol {

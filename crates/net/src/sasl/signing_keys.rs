@@ -8,6 +8,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
 
 use crate::dial::{Provider, ProviderError};
+use crate::runtime::{block_on, current_thread};
 
 /// The least time between two fetches that tokens with unknown keys cause. Everybody can send such
 /// tokens. A fetch that has failed is repeated after this time, too.
@@ -41,12 +42,11 @@ impl SigningKeys {
         };
         let (publish, current) = watch::channel(first);
         let (refetch, wanted) = mpsc::channel(1);
-        let started = std::thread::Builder::new().name("jwks".to_owned()).spawn(move || {
-            match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-                Ok(runtime) => runtime.block_on(source.follow(&publish, wanted)),
+        let started =
+            std::thread::Builder::new().name("jwks".to_owned()).spawn(move || match current_thread().build() {
+                Ok(runtime) => block_on(&runtime, source.follow(&publish, wanted)),
                 Err(error) => tracing::error!("the keys of {} will not be fetched again: {error}", source.provider),
-            }
-        });
+            });
         started.map_err(|error| format!("no thread to fetch keys: {error}"))?;
         Ok(SigningKeys { current, refetch })
     }

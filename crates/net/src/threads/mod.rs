@@ -20,6 +20,7 @@ use crate::dispatcher::Dispatcher;
 use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
 use crate::metrics::NetworkMetrics;
+use crate::runtime::current_thread;
 use crate::stream::OpenSockets;
 use crate::threads::inbox::Inbox;
 use crate::threads::serve::{Accepted, serve};
@@ -171,11 +172,7 @@ impl NetworkThreads {
 
 impl NetworkThread {
     fn start(index: usize, shared: &Shared) -> io::Result<NetworkThread> {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .max_blocking_threads(DISK_READERS_MAX)
-            .thread_name("disk-reader")
-            .build()?;
+        let runtime = current_thread().max_blocking_threads(DISK_READERS_MAX).thread_name("disk-reader").build()?;
         let (inbox, sockets) = (Arc::new(Inbox::default()), Arc::new(OpenSockets::default()));
         let serving = serve_arrivals(Arc::clone(&inbox), Arc::clone(&sockets), shared.clone());
         let run = move || LocalSet::new().block_on(&runtime, serving);

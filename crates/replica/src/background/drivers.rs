@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 
 use parking_lot::Mutex;
+use raftsman_net::runtime::boxed;
 use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 
@@ -56,8 +57,8 @@ impl Drivers for Threads {
     }
 
     fn start(&self, inner: &Arc<Replicas>) -> std::io::Result<()> {
-        let isr_task = self.runtime.spawn(isr_queue::drive(Arc::clone(&inner.core)));
-        let drive_remote = |shared| self.runtime.spawn(remote::drive(Arc::clone(&inner.core), shared));
+        let isr_task = self.runtime.spawn(boxed(isr_queue::drive(Arc::clone(&inner.core))));
+        let drive_remote = |shared| self.runtime.spawn(boxed(remote::drive(Arc::clone(&inner.core), shared)));
         let tasks = inner.core.remote.clone().map(drive_remote).into_iter().chain([isr_task]);
         self.tasks.lock().extend(tasks.map(|task| task.abort_handle()));
         let mut threads = self.threads.lock();
@@ -100,7 +101,7 @@ impl Drivers for Threads {
     }
 
     fn stream_begun(&self, core: &Arc<Core>, stream: &Arc<FetchStream>) {
-        self.runtime.spawn(dialer::drive(Arc::clone(core), Arc::clone(stream)));
+        self.runtime.spawn(boxed(dialer::drive(Arc::clone(core), Arc::clone(stream))));
     }
 
     fn stop(&self) {

@@ -5,6 +5,7 @@ use std::task::{Context, Poll};
 
 use futures::Stream;
 use raftsman_metadata::Authorizer;
+use raftsman_net::runtime::boxed;
 use raftsman_rpc::Authorized;
 use raftsman_rpc::replica as pb;
 use raftsman_rpc::replica::replication_server::{Replication, ReplicationServer};
@@ -60,7 +61,7 @@ impl Replication for ReplicationService {
         let stream = LeaderStream { frames: connection.frames() };
         // A task of its own receives the acks, so that they are not delayed while the transport has
         // no room for data.
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             while let Some(received) = incoming.message().await.transpose() {
                 match received {
                     Ok(frame) => connection.receive(frame),
@@ -71,7 +72,7 @@ impl Replication for ReplicationService {
                 }
             }
             connection.ended();
-        });
+        }));
         Ok(Response::new(stream))
     }
 

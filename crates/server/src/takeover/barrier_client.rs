@@ -8,6 +8,7 @@ use std::time::Duration;
 use raftsman_config::ServerConfig;
 use raftsman_controller::KafkaClients;
 use raftsman_net::listener::ListeningSocket;
+use raftsman_net::runtime::{block_on, boxed, multi_thread};
 use raftsman_net::{Security, connector, endpoint, join_host_port, root_cause};
 use raftsman_rpc::takeover::takeover_client::TakeoverClient;
 use raftsman_rpc::takeover::verdict::Verdict;
@@ -65,9 +66,7 @@ impl BarrierClient {
         further: Vec<(String, u16)>,
         controller: Option<(Arc<BarrierService>, ListeningSocket)>,
     ) -> Result<BarrierClient, TakeoverError> {
-        let mut runtime = tokio::runtime::Builder::new_multi_thread();
-        let runtime =
-            runtime.worker_threads(1).thread_name("takeover").enable_all().build().map_err(TakeoverError::of)?;
+        let runtime = multi_thread("takeover", 1).build().map_err(TakeoverError::of)?;
         let (report, (sender, answers)) = (watch::Sender::new(report), mpsc::channel(1));
         let entered = runtime.enter();
         let own =
@@ -75,13 +74,13 @@ impl BarrierClient {
         let others = config.controller_endpoints().into_iter().chain(further).filter(|it| Some(it) != own.as_ref());
         for address in others.map(|(host, port)| join_host_port(&host, port)).collect::<BTreeSet<_>>() {
             let ask = remote(&address, &security.to_controllers)?;
-            tokio::spawn(repeat(address, report.subscribe(), sender.clone(), ask));
+            tokio::spawn(boxed(repeat(address, report.subscribe(), sender.clone(), ask)));
         }
         let mut clients = None;
         if let Some((barrier_service, socket)) = controller {
             clients = Some(barrier_service.clone().serve(config, security, socket)?);
             let ask = move |report| std::future::ready(Ok(barrier_service.on_report(report)));
-            tokio::spawn(repeat(String::new(), report.subscribe(), sender, ask));
+            tokio::spawn(boxed(repeat(String::new(), report.subscribe(), sender, ask)));
         }
         drop(entered);
         Ok(BarrierClient { runtime, report, answers, wait_reasons: WaitReasons::new(), clients })
@@ -103,7 +102,7 @@ impl BarrierClient {
         let deadline = patience.map(|patience| Instant::now() + patience);
         loop {
             let answers = &mut self.answers;
-            let answer = self.runtime.block_on(async {
+            let answer = block_on(&self.runtime, async {
                 match deadline {
                     Some(deadline) => timeout_at(deadline, answers.recv()).await.ok(),
                     None => Some(answers.recv().await),
@@ -142,7 +141,7 @@ impl BarrierClient {
 
     pub fn linger(&self) {
         if self.clients.is_some() {
-            self.runtime.block_on(async { sleep(LINGER).await });
+            block_on(&self.runtime, async { sleep(LINGER).await });
         }
     }
 }

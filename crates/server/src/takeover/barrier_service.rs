@@ -10,6 +10,7 @@ use raftsman_controller::KafkaClients;
 use raftsman_metadata::MetadataImage;
 use raftsman_net::ControllerLimiter;
 use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
+use raftsman_net::runtime::boxed;
 use raftsman_rpc::Authorized;
 use raftsman_rpc::takeover::takeover_server::{Takeover, TakeoverServer};
 use raftsman_rpc::takeover::verdict::Verdict;
@@ -82,11 +83,11 @@ impl BarrierService {
         let limiter = Arc::new(ControllerLimiter::new(limits.max_connections, limits.handshake_timeout));
         let serving =
             serve_controller(acceptor, limiter, routes, Some((clients.threads.clone(), clients.security.clone())));
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             if let Err(error) = serving.await {
                 tracing::error!("takeover: the controller's listener has ended: {error}");
             }
-        });
+        }));
         Ok(clients)
     }
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 use raftsman_config::ServerConfig;
 use raftsman_controller::{Controller, LastState};
 use raftsman_log::dir::Handover;
+use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_rpc::takeover::KafkaSnapshot;
 use raftsman_settings::node as setting;
 use raftsman_takeover::agreement::{Barrier, Direction, Report, Stage};
@@ -103,8 +104,8 @@ fn last_state(
     }
     let store =
         Controller::open(&node::controller(config, security, directories, cluster_id)?).map_err(TakeoverError::of)?;
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(TakeoverError::of)?;
-    let last = runtime.block_on(store.last_state()).map_err(TakeoverError::at(&directories.metadata_folder()))?;
+    let runtime = current_thread().build().map_err(TakeoverError::of)?;
+    let last = block_on(&runtime, store.last_state()).map_err(TakeoverError::at(&directories.metadata_folder()))?;
     Ok(last.filter(|last| last.image.cluster_id.is_some()))
 }
 

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use raftsman_client::{Client, OffsetAt};
+use raftsman_net::runtime::boxed;
 use raftsman_settings::syntax::similar;
 use raftsman_types::TopicPartition;
 use tokio::task::JoinHandle;
@@ -48,12 +49,12 @@ impl Silence {
     /// effect.
     pub fn explain(&mut self) {
         let Some(question) = self.question.take() else { return };
-        self.search = Some(tokio::spawn(async move {
+        self.search = Some(tokio::spawn(boxed(async move {
             // A cluster that does not answer is reported elsewhere.
             if let Ok(Some(reason)) = question.reason().await {
                 complain!("WARN {reason}");
             }
-        }));
+        })));
     }
 
     /// Waits until the reason is printed.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_client::{Client, ClientError};
+use raftsman_net::runtime::boxed;
 use raftsman_types::TopicPartition;
 use tokio::sync::watch;
 
@@ -37,7 +38,7 @@ impl Subscription {
     /// Looks again once in each `metadata.max.age.ms`, until the receiver is dropped.
     pub fn follow(self, client: Client, mut known: PartitionCounts) -> watch::Receiver<PartitionCounts> {
         let (sender, receiver) = watch::channel(known.clone());
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             let options = client.options();
             while !sender.is_closed() {
                 tokio::time::sleep(options.metadata_max_age.max(options.retry_backoff_max)).await;
@@ -52,7 +53,7 @@ impl Subscription {
                     sender.send_replace(known.clone());
                 }
             }
-        });
+        }));
         receiver
     }
 }

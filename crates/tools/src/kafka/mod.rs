@@ -39,12 +39,5 @@ use crate::failure::Failure;
 
 /// Runs a tool on a runtime of one thread.
 pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(Failure::system("cannot start a runtime"))?;
-    let done = runtime.block_on(work);
-    // Reading standard input may hang in a thread that nobody waits for any more.
-    runtime.shutdown_background();
-    done
+    raftsman_net::runtime::run(work).map_err(Failure::system("cannot start a runtime"))?
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftsman_client::{Client, ClientError};
+use raftsman_net::runtime::boxed;
 use raftsman_types::{TopicPartition, listed};
 
 use crate::failure::Failure;
@@ -18,7 +19,7 @@ const UNSERVED_PATIENCE: Duration = Duration::from_secs(5);
 /// the tool ends.
 pub fn report_unreachable(client: &Client) {
     let client = client.clone();
-    tokio::spawn(async move {
+    tokio::spawn(boxed(async move {
         let mut told = BTreeSet::new();
         let mut before = BTreeSet::new();
         loop {
@@ -31,7 +32,7 @@ pub fn report_unreachable(client: &Client) {
             }
             before = now;
         }
-    });
+    }));
 }
 
 /// A line for each broker that could not be reached last.
@@ -45,7 +46,7 @@ pub fn unreachable(client: &Client) -> Vec<String> {
 /// ends.
 pub fn report_unserved(client: &Client) {
     let client = client.clone();
-    tokio::spawn(async move {
+    tokio::spawn(boxed(async move {
         let mut told = BTreeSet::new();
         loop {
             tokio::time::sleep(UNSERVED_PATIENCE).await;
@@ -61,7 +62,7 @@ pub fn report_unserved(client: &Client) {
             }
             told = unserved.into_keys().collect();
         }
-    });
+    }));
 }
 
 /// Checks that silence means that there are no records.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_net::Security;
+use raftsman_net::runtime::boxed;
 use raftsman_rpc::ACTIVE_CONTROLLER_KEY;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{
@@ -223,7 +224,7 @@ impl ControllerClient {
         self.inner.unreachable.lock().insert(peer, Instant::now());
         let request = ReportUnreachableRequest { sender: Some(self.sender()), unreachable_broker: peer.0 };
         let client = self.clone();
-        self.inner.runtime.spawn(async move {
+        self.inner.runtime.spawn(boxed(async move {
             let reported = client.call(REPORT_TIMEOUT, Repeat::Harmless, move |mut rpc| {
                 let request = request.clone();
                 async move { rpc.report_unreachable(request).await }
@@ -231,7 +232,7 @@ impl ControllerClient {
             if let Err(error) = reported.await {
                 tracing::debug!(%peer, "not reported as unreachable: {error}");
             }
-        });
+        }));
     }
 
     /// Forwards a client's request to the active controller. Fills in the sender and the timeout. A
@@ -283,8 +284,10 @@ impl ControllerClient {
     {
         let controllers = self.inner.controllers.clone();
         let deadline = Instant::now() + timeout;
-        let task =
-            self.inner.runtime.spawn(async move { search_and_call(&controllers, deadline, repeat, attempt).await });
+        let task = self
+            .inner
+            .runtime
+            .spawn(boxed(async move { search_and_call(&controllers, deadline, repeat, attempt).await }));
         // The task only ends without an answer if the runtime is shutting down.
         task.await.unwrap_or_else(|_| Err(ControllerError::Unknown("this broker is shutting down".to_owned())))
     }

@@ -121,7 +121,7 @@ async fn a_voter_that_a_corrected_id_left_behind_is_removed() {
     let running: Vec<ControllerHandle> = configs
         .into_iter()
         .zip(listeners)
-        .map(|(config, listener)| Controller::start(config, listener, None).unwrap())
+        .map(|(config, listener)| Controller::start(config, listener.into(), None).unwrap())
         .collect();
     for controller in &running {
         let mut health = controller.watch_health();

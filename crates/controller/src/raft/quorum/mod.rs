@@ -19,6 +19,7 @@ use openraft::storage::RaftLogStorage;
 use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::Mutex;
 use raftsman_metadata::{Authorizer, EntryOutcome, MetadataEntry, ScramUsers};
+use raftsman_net::runtime::boxed;
 use raftsman_rpc::metadata::Batch;
 use raftsman_types::{BrokerId, Counter};
 use tokio::sync::{Notify, watch};
@@ -241,7 +242,7 @@ impl Quorum {
         let sender = watch::Sender::new(self.state());
         let receiver = sender.subscribe();
         let quorum = self.clone();
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             let (mut metrics, mut stalled) = (quorum.metrics(), quorum.watch_stalls());
             let mut last_leader = None;
             loop {
@@ -266,7 +267,7 @@ impl Quorum {
                     Some(fatal) => quorum.fail(format!("the metadata quorum stopped on this node: {fatal}")),
                 }
             }
-        });
+        }));
         receiver
     }
 

@@ -5,6 +5,7 @@ use std::io::{self, Cursor};
 
 use openraft::storage::{RaftLogReader, RaftStateMachine};
 use raftsman_metadata::MetadataImage;
+use raftsman_net::runtime::BoxFuture;
 
 use super::identity::Binding;
 use super::{Storage, snapshot_file};
@@ -40,31 +41,39 @@ impl StoppedController {
     ///
     /// # Errors
     /// The directory cannot be written.
-    pub async fn form(&mut self, image: &MetadataImage, voters: BTreeMap<RaftId, QuorumNode>) -> io::Result<()> {
-        let binding = image.cluster_id.clone().map(|cluster_id| Binding { cluster_id, promised_to: None });
-        self.0.identity.rebind(|_| binding).await?;
-        let (first, ids) = (Some(LogId::default()), voters.keys().copied().collect::<BTreeSet<_>>());
-        let meta = SnapshotMeta {
-            last_log_id: first,
-            last_membership: StoredMembership::new(first, Membership::new(vec![ids], voters)),
-            snapshot_id: format!("first-v{}", image.version),
-        };
-        let bytes = Box::new(Cursor::new(snapshot_file::encode(&meta, image)));
-        self.0.state_machine.install_snapshot(&meta, bytes).await.map_err(io::Error::other)
+    pub fn form<'a>(
+        &'a mut self,
+        image: &'a MetadataImage,
+        voters: BTreeMap<RaftId, QuorumNode>,
+    ) -> BoxFuture<'a, io::Result<()>> {
+        Box::pin(async move {
+            let binding = image.cluster_id.clone().map(|cluster_id| Binding { cluster_id, promised_to: None });
+            self.0.identity.rebind(|_| binding).await?;
+            let (first, ids) = (Some(LogId::default()), voters.keys().copied().collect::<BTreeSet<_>>());
+            let meta = SnapshotMeta {
+                last_log_id: first,
+                last_membership: StoredMembership::new(first, Membership::new(vec![ids], voters)),
+                snapshot_id: format!("first-v{}", image.version),
+            };
+            let bytes = Box::new(Cursor::new(snapshot_file::encode(&meta, image)));
+            self.0.state_machine.install_snapshot(&meta, bytes).await.map_err(io::Error::other)
+        })
     }
 
     /// `None` if the log is empty.
     ///
     /// # Errors
     /// The log cannot be read or replayed.
-    pub async fn last_state(mut self) -> io::Result<Option<LastState>> {
-        let Storage { log, state_machine, feed, .. } = &mut self.0;
-        let next = state_machine.applied_index().map_or(0, |index| index + 1);
-        let entries = log.try_get_log_entries(next..).await.map_err(io::Error::other)?;
-        state_machine.apply(entries).await.map_err(io::Error::other)?;
-        let (last, stored) = state_machine.applied_state().await.map_err(io::Error::other)?;
-        let membership = stored.membership();
-        let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id).cloned()).collect();
-        Ok(last.map(|last| LastState { image: feed.image(), term: last.leader_id.term, index: last.index, voters }))
+    pub fn last_state(mut self) -> BoxFuture<'static, io::Result<Option<LastState>>> {
+        Box::pin(async move {
+            let Storage { log, state_machine, feed, .. } = &mut self.0;
+            let next = state_machine.applied_index().map_or(0, |index| index + 1);
+            let entries = log.try_get_log_entries(next..).await.map_err(io::Error::other)?;
+            state_machine.apply(entries).await.map_err(io::Error::other)?;
+            let (last, stored) = state_machine.applied_state().await.map_err(io::Error::other)?;
+            let membership = stored.membership();
+            let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id).cloned()).collect();
+            Ok(last.map(|last| LastState { image: feed.image(), term: last.leader_id.term, index: last.index, voters }))
+        })
     }
 }

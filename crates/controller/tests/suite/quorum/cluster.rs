@@ -99,7 +99,7 @@ impl Node {
     pub fn try_start(&mut self, config: ControllerConfig) -> Result<(), StartError> {
         let listener =
             self.listener.take().unwrap_or_else(|| TcpListener::bind((self.host.as_str(), self.port)).unwrap());
-        self.handle = Some(Controller::start(config, listener, None)?);
+        self.handle = Some(Controller::start(config, listener.into(), None)?);
         Ok(())
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_net::panics::contain_future;
+use raftsman_net::runtime::boxed;
 use raftsman_types::Principal;
 use tokio::sync::{MutexGuard, Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
@@ -101,12 +102,12 @@ impl Instance {
         }
         all.insert(key.clone(), self.clone());
         proxy.metrics.update(|figures| figures.consumers += 1);
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             let outcome = contain_future("a consumer of the HTTP proxy", self.run(&creator, &mut is_stopping)).await;
             creator.proxy.instances.all.lock().remove(&key);
             creator.proxy.metrics.update(|figures| figures.consumers -= 1);
             self.ended.send_replace(Some(outcome.unwrap_or_else(|it| Err(Failure::new(500, it.to_string())))));
-        });
+        }));
         Ok(())
     }
 

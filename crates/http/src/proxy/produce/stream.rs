@@ -10,6 +10,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use chrono::{DateTime, SecondsFormat, Utc};
 use raftsman_client::{Delivery, ProducerRecord};
+use raftsman_net::runtime::boxed;
 use raftsman_schemas::registry::wire::Part;
 use raftsman_types::SubjectNameStrategy;
 use serde_json::{Value, json};
@@ -56,9 +57,9 @@ pub(crate) async fn produce(call: Call, body: Body) -> Answer {
     let metrics = call.proxy.metrics.clone();
     let mut writer = Writer { call, user, placement, encoders: [None, None], refreshed: Instant::now() };
     let ((sent, settling), (lines, mut unread)) = (mpsc::channel(IN_FLIGHT), mpsc::channel(UNREAD_LINES));
-    tokio::spawn(
-        async move { tokio::join!(writer.write_all(first, objects, sent), answer_all(settling, lines, metrics)) },
-    );
+    tokio::spawn(boxed(async move {
+        tokio::join!(writer.write_all(first, objects, sent), answer_all(settling, lines, metrics))
+    }));
     let lines =
         futures::stream::poll_fn(move |context| unread.poll_recv(context).map(|next| next.map(Ok::<_, Infallible>)));
     Ok(Response::new(Body::from_stream(lines)))

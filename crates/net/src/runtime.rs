@@ -1,0 +1,54 @@
+//! Starts tokio runtimes, and erases the types of the futures that run on them.
+//!
+//! tokio's scheduler code is compiled again for each type of future, and an `async fn` in each crate that
+//! awaits it. Type erasure avoids both.
+
+use std::io;
+use std::pin::{Pin, pin};
+
+use tokio::runtime::{Builder, Runtime};
+
+/// The return type of a large asynchronous function that other crates call, outside the data path.
+pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
+/// Boxes a future for spawning, so that all tasks with the same output type share their scheduler code.
+pub fn boxed<T>(task: impl Future<Output = T> + Send + 'static) -> BoxFuture<'static, T> {
+    Box::pin(task)
+}
+
+/// A runtime with I/O and timers that runs on the thread that calls [`block_on`].
+pub fn current_thread() -> Builder {
+    let mut builder = Builder::new_current_thread();
+    builder.enable_all();
+    builder
+}
+
+/// A runtime with I/O, timers and its own threads.
+pub fn multi_thread(name: &str, threads: usize) -> Builder {
+    let mut builder = Builder::new_multi_thread();
+    builder.enable_all().thread_name(name).worker_threads(threads);
+    builder
+}
+
+/// Runs a future to completion on this thread.
+pub fn block_on<T>(runtime: &Runtime, work: impl Future<Output = T>) -> T {
+    #[inline(never)]
+    fn untyped(runtime: &Runtime, work: Pin<&mut dyn Future<Output = ()>>) {
+        runtime.block_on(work);
+    }
+    let (mut output, work) = (None, pin!(work));
+    untyped(runtime, pin!(async { output = Some(work.await) }));
+    output.expect("block_on returns only after the future has completed")
+}
+
+/// Runs a future on a new runtime on this thread. Does not wait for remaining blocking tasks, such as a
+/// read of standard input.
+///
+/// # Errors
+/// The runtime cannot be started.
+pub fn run<T>(work: impl Future<Output = T>) -> io::Result<T> {
+    let runtime = current_thread().build()?;
+    let output = block_on(&runtime, work);
+    runtime.shutdown_background();
+    Ok(output)
+}
