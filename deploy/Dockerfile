@@ -10,13 +10,15 @@ FROM ${BUILDER} AS skeleton
 COPY . /context
 RUN cd /context && for manifest in crates/*/Cargo.toml tests/Cargo.toml xtask/Cargo.toml; do \
       package=/skeleton/$(dirname $manifest) && mkdir -p $package/src && cp $manifest $package \
-      && if [ -e $(dirname $manifest)/src/lib.rs ]; then : >$package/src/lib.rs; else echo 'fn main() {}' >$package/src/main.rs; fi \
+      && if [ -e $(dirname $manifest)/src/lib.rs ]; then : >$package/src/lib.rs; fi \
+      && if [ -e $(dirname $manifest)/src/main.rs ] || [ ! -e $package/src/lib.rs ]; then echo 'fn main() {}' >$package/src/main.rs; fi \
       || exit 1; \
     done && cp Cargo.toml Cargo.lock /skeleton
 
 FROM ${BUILDER} AS dependencies
 RUN [ -x /bin/busybox ] && ! ldd /bin/busybox || (apt-get update && apt-get install --yes --no-install-recommends busybox-static)
-ENV RUSTFLAGS="-C target-feature=+crt-static"
+# MALLOC_CONF speeds up the compiler, as in .cargo/config.toml.
+ENV RUSTFLAGS="-C target-feature=+crt-static" MALLOC_CONF=thp:always
 WORKDIR /src
 COPY --from=skeleton /skeleton .
 RUN cargo build --release --locked --target host-tuple

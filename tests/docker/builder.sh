@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes a builder image for deploy/Dockerfile from this machine's compilers and crates, so that no registry is needed, and prints its
-# name. Its builds are not optimized: the image is tested, not the compiler. Needs a system with dpkg and a static busybox.
+# name. Needs a system with dpkg and a static busybox.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 image=raftsman-test-builder:$({ rustc --version; cat Cargo.lock "$0"; } | sha256sum | cut -c1-12)
@@ -18,7 +18,6 @@ if ! docker image inspect "$image" >/dev/null 2>&1; then
     find "$toolchain"/lib/lib* "$toolchain/lib/rustlib/$(rustc --print host-tuple)" "$crates"/registry/{cache,index}
   } | sort -u | tar --create --no-recursion --ignore-failed-read --files-from - 2>/dev/null \
     | docker import --change "ENV PATH=$toolchain/bin:/usr/bin CARGO_HOME=$crates CARGO_NET_OFFLINE=true" \
-      --change "ENV CARGO_PROFILE_RELEASE_CODEGEN_UNITS=1 MALLOC_CONF=thp:always" \
-      --change "ENV CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off" - "$image" >/dev/null
+      - "$image" >/dev/null
 fi
 echo "$image"
