@@ -3,6 +3,7 @@
 mod compress;
 mod debian;
 mod image;
+mod size;
 mod tree;
 mod trial;
 mod wheel;
@@ -76,7 +77,11 @@ fn build() -> Result<PathBuf, String> {
     build.env("RUSTFLAGS", "-C target-feature=+crt-static").current_dir(root());
     let status = build.status().map_err(|error| format!("cargo: {error}"))?;
     let program = target().join(triple).join("release/raftsman");
-    if status.success() { Ok(program) } else { Err(format!("the build ended with {status}")) }
+    if !status.success() {
+        return Err(format!("the build ended with {status}"));
+    }
+    size::check(&program, size::TEXT_BYTES_MAX)?;
+    Ok(program)
 }
 
 fn make(product: &Product, package: &str, folder: &Path) -> io::Result<PathBuf> {
