@@ -3,7 +3,8 @@ use std::sync::atomic::{AtomicI32, Ordering};
 
 use bytes::{Buf, Bytes, BytesMut};
 use raftsman_protocol::{
-    AnyMessage, ApiKey, DecodeError, EncodeError, Frame, Request, RequestHeader, Str, decode_response, encode_request,
+    AnyMessage, ApiKey, DecodeError, EncodeError, Frame, Reader, Request, RequestHeader, Str, decode_response,
+    encode_request,
 };
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
@@ -65,7 +66,7 @@ impl Encoder {
 
 /// Returns the response if it has the expected correlation id.
 pub(super) fn correlate(response: Bytes, expected_id: i32) -> Result<Bytes, ExchangeError> {
-    if response.starts_with(&expected_id.to_be_bytes()) {
+    if Reader::new(response.clone()).i32()? == expected_id {
         Ok(response)
     } else {
         Err(ExchangeError::invalid("a response out of order"))
