@@ -154,7 +154,7 @@ mod tests {
             "schema.registry.url=http://127.0.0.1:8181,http://127.0.0.1:8281",
             "http://127.0.0.1:8182/topics",
             "kill -9 4713",
-            "started again after 3 s",
+            "restarted after 3 s",
         ] {
             assert!(text.contains(words), "{words:?} is not in\n{text}");
         }

@@ -100,7 +100,7 @@ fn a_deleted_topic_is_renamed_at_once_and_leaves_nothing_after_its_delay() {
     assert!(changes < PARTITIONS as u64 + 20, "{changes}: one for each replica, and the checkpoint files once");
     let counted: Vec<_> = broker.replicas.manager().metrics().topics().into_iter().map(|(name, _)| name).collect();
     assert_eq!(counted, [Arc::<str>::from("orders")]);
-    let line = "deleted the replicas of 100 partitions (many-0, many-1, many-2, …): their topics were deleted";
+    let line = "deleted the replicas of 100 partitions (many-0, many-1, many-2 and 97 more): their topics were deleted";
     assert_eq!(lines(&broker), [line]);
     broker.settle();
     assert_eq!(directories_in(&broker, PATHS[0]), 1 + PARTITIONS as usize);
@@ -146,7 +146,7 @@ fn changes_of_many_isrs_are_logged_in_one_line_with_their_cause() {
         change_each(image, 50..PARTITIONS, |state| state.isr = ids(&[1]));
         set_state(image, BrokerState::Fenced);
     });
-    let all = "the in-sync replicas of 100 partitions (many-0, many-1, many-2, …)";
+    let all = "the in-sync replicas of 100 partitions (many-0, many-1, many-2 and 97 more)";
     assert_eq!(lines(&broker), [format!("broker 2 left {all}: the controller has fenced it")]);
     broker.change(|image| set_state(image, BrokerState::Unfenced));
     broker.change(|image| change_each(image, 0..PARTITIONS, |state| state.isr = ids(&[1, 2])));
