@@ -68,6 +68,8 @@ const FIND_COORDINATOR_VERSION: i16 = 3;
 /// A result for each partition.
 pub type ByPartition<T> = BTreeMap<TopicPartition, Result<T, ClientError>>;
 
+type ByLeader = BTreeMap<i32, Vec<TopicPartition>>;
+
 /// What a coordinator is responsible for, with the number FindCoordinator has for it.
 #[derive(Debug, Clone, Copy)]
 enum CoordinatorKey<'a> {
@@ -204,11 +206,11 @@ impl Client {
     fn leaders_of<'a>(
         &'a self,
         partitions: &'a BTreeSet<TopicPartition>,
-    ) -> BoxFuture<'a, (BTreeMap<i32, Vec<TopicPartition>>, BTreeMap<TopicPartition, ClientError>)> {
+    ) -> BoxFuture<'a, (ByLeader, BTreeMap<TopicPartition, ClientError>)> {
         Box::pin(async move {
             let mut topics: Vec<&str> = partitions.iter().map(|at| &*at.topic).collect();
             topics.dedup();
-            let (mut by_leader, mut failed) = (BTreeMap::<i32, Vec<TopicPartition>>::new(), BTreeMap::new());
+            let (mut by_leader, mut failed) = (ByLeader::new(), BTreeMap::new());
             let metadata = match self.describe_topics(Some(&topics)).await {
                 Ok(metadata) => metadata,
                 Err(error) => return (by_leader, partitions.iter().map(|at| (at.clone(), error.clone())).collect()),
