@@ -100,13 +100,13 @@ fn a_killed_coordinator_while_members_die_and_pause() {
 }
 
 #[test]
-#[ignore = "needs the history"]
+#[ignore = "long: compiles a release from the history"]
 fn an_upgrade_from_the_released_version_under_a_group() {
     one("upgrade", "group", 1);
 }
 
 #[test]
-#[ignore = "needs the history and Python"]
+#[ignore = "long: compiles a release from the history, and needs Python"]
 fn an_upgrade_from_the_released_version_under_librdkafka() {
     one("upgrade", "rdkafka", 1);
 }

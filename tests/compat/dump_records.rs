@@ -13,7 +13,7 @@ const INTEGERS: &str = "org.apache.kafka.tools.api.IntegerDecoder";
 const LONGS: &str = "org.apache.kafka.tools.api.LongDecoder";
 
 #[test]
-#[ignore = "needs Java"]
+#[ignore = "long: a JVM for each comparison"]
 fn dump_log_prints_records_of_all_types_and_formats_like_kafkas_tool() {
     require(&[Need::KafkaTools, Need::Jdk]);
     let temporary = tempfile::tempdir().expect("a temporary folder can be made");

@@ -7,7 +7,7 @@ const READ_EACH_TIME: usize = 200;
 
 /// Committed offsets must survive a kill of the coordinator, and of all nodes at once.
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "long: repeated kills, and needs Python"]
 fn committed_offsets_survive_every_kill() {
     require(&[Need::Python]);
     let mut cluster = start_cluster();

@@ -5,7 +5,7 @@ use crate::compat::lost_node::{RECORDS, all_acked, bring_back, feed_through_a_ki
 
 /// Apache Kafka's own console producer (idempotent by default) and console consumer.
 #[test]
-#[ignore = "needs Java"]
+#[ignore = "long: the same failover with another client, and needs Java"]
 fn kafkas_console_tools_lose_a_node_and_no_record() {
     require(&[Need::KafkaTools]);
     let mut cluster = start_cluster();

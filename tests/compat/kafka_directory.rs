@@ -37,7 +37,7 @@ const HURRIED: &str = "log.initial.task.delay.ms=500\nlog.retention.check.interv
                        metadata.log.max.record.bytes.between.snapshots=2000\n";
 
 #[test]
-#[ignore = "needs Python and Java"]
+#[ignore = "long: runs Kafka, and needs Python and Java"]
 fn kafkas_log_directory_opens_after_a_clean_stop_and_after_a_kill() {
     require(&[Need::Python, Need::KafkaTools]);
     let temporary = tempfile::tempdir().expect("a temporary folder can be made");

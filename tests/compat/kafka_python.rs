@@ -4,7 +4,7 @@ use crate::compat::clients::{python, succeed};
 use crate::compat::lost_node::{RECORDS, bring_back, produce_through_a_kill, read_all, start_cluster};
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "long: the same failover with another client, and needs Python"]
 fn kafka_python_loses_a_node_and_no_record() {
     require(&[Need::Python]);
     let mut cluster = start_cluster();

@@ -13,7 +13,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Throttles a restarted follower with Kafka's tool (KIP-73), on the leader's and on the follower's
 /// side. The test checks that catching up takes a minimum time, which also holds on a slow machine.
 #[test]
-#[ignore = "needs Java"]
+#[ignore = "long: two throttled catch-ups, and needs Java"]
 fn kafkas_config_tool_throttles_a_follower_that_catches_up() {
     require(&[Need::KafkaTools]);
     let mut cluster = start_cluster();

@@ -1,7 +1,7 @@
 //! Power cuts under load, on ext4 file systems on loop devices. No acknowledged record may be lost,
 //! and every node must start again by itself.
 //!
-//! For a campaign, `RAFTSMAN_POWER_CUT_TRIALS` sets the number of trials of each test (default 10).
+//! For a campaign, `RAFTSMAN_POWER_CUT_TRIALS` sets the number of trials of each test.
 //! After a failed trial, the nodes' data and output are copied to the folder
 //! `RAFTSMAN_POWER_CUT_EVIDENCE`, if that is set:
 //!

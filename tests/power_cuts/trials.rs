@@ -30,17 +30,24 @@ struct Findings {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "long: ten power cuts, and needs root"]
 fn one_node_loses_nothing() {
     require(&[Need::Root]);
-    trials("flushed", |random| vec![random.random_range(0..3)]).assert_nothing_lost();
+    trials("flushed", 10, |random| vec![random.random_range(0..3)]).assert_nothing_lost();
 }
 
 #[test]
 #[ignore = "needs root"]
 fn all_nodes_lose_nothing() {
     require(&[Need::Root]);
-    trials("flushed", |_| vec![0, 1, 2]).assert_nothing_lost();
+    trials("flushed", 3, |_| vec![0, 1, 2]).assert_nothing_lost();
+}
+
+#[test]
+#[ignore = "long: ten power cuts, and needs root"]
+fn all_nodes_lose_nothing_in_many_trials() {
+    require(&[Need::Root]);
+    trials("flushed", 10, |_| vec![0, 1, 2]).assert_nothing_lost();
 }
 
 /// The other replicas have the records that the node lost. Its new boot id shows that it may have
@@ -49,7 +56,7 @@ fn all_nodes_lose_nothing() {
 #[ignore = "needs root"]
 fn one_node_loses_nothing_though_its_acks_were_not_flushed() {
     require(&[Need::Root]);
-    trials("written", |random| vec![random.random_range(0..3)]).assert_nothing_lost();
+    trials("written", 3, |random| vec![random.random_range(0..3)]).assert_nothing_lost();
 }
 
 /// Checks the trials themselves: without flushes, a power cut of all nodes must lose acknowledged
@@ -58,18 +65,16 @@ fn one_node_loses_nothing_though_its_acks_were_not_flushed() {
 #[ignore = "needs root"]
 fn all_nodes_lose_acks_that_were_not_flushed() {
     require(&[Need::Root]);
-    let findings = trials("written", |_| vec![0, 1, 2]);
+    let findings = trials("written", 3, |_| vec![0, 1, 2]);
     assert!(findings.lost > 0, "{} power cuts lost nothing that was never flushed", findings.trials);
 }
 
 /// Runs trials. `choose` returns the nodes whose power is cut.
-fn trials(durability: &str, choose: impl Fn(&mut StdRng) -> Vec<usize>) -> Findings {
+fn trials(durability: &str, default_count: usize, choose: impl Fn(&mut StdRng) -> Vec<usize>) -> Findings {
     let mut findings = Findings::default();
     let mut machines: Option<Machines> = None;
     let started = Instant::now();
-    // Without flushes, a few trials are enough.
-    let usually = if durability == "flushed" { 10 } else { 3 };
-    for number in 0..trial_count(usually) {
+    for number in 0..trial_count(default_count) {
         if number % TRIALS_PER_CLUSTER == 0 {
             // Stop the old cluster first, so that both do not compete for the CPU.
             drop(machines.take());

@@ -3,7 +3,7 @@
 use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, RELEASE_WITHOUT_JOURNAL, released_binary};
 
 #[test]
-#[ignore = "needs the history"]
+#[ignore = "long: compiles a release from the history"]
 fn a_release_refuses_a_journal_and_opens_the_directory_after_a_clean_stop() {
     let release = released_binary(RELEASE_WITHOUT_JOURNAL).expect("the release can be built");
     // The release starts first, so that the metadata stays at its level.

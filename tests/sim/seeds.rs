@@ -26,11 +26,13 @@ fn seeds_0_to_16_break_no_rule() {
 }
 
 #[test]
+#[ignore = "long: more of the same"]
 fn seeds_17_to_33_break_no_rule() {
     check_all(17..34);
 }
 
 #[test]
+#[ignore = "long: more of the same"]
 fn seeds_34_to_49_break_no_rule() {
     check_all(34..50);
 }

@@ -97,7 +97,9 @@ impl Layout {
                 // It stops last. Without a quorum, Kafka would wait five minutes for the permission.
                 node.set("controlled.shutdown.enable", "false");
             }
-            node.set_environment("KAFKA_JVM_PERFORMANCE_OPTS", "-XX:+UseSerialGC -XX:TieredStopAtLevel=1");
+            let quick_start = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
+                               -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote";
+            node.set_environment("KAFKA_JVM_PERFORMANCE_OPTS", quick_start);
             node.write_settings_file();
         }
         cluster

@@ -21,7 +21,7 @@ fn a_log_in_a_folder_outlives_its_brokers() {
 }
 
 #[test]
-#[ignore = "needs MinIO"]
+#[ignore = "long: the same scenario as with a directory, and needs MinIO"]
 fn a_log_in_minio_outlives_its_brokers() {
     failover::run(Store::minio());
 }
@@ -38,7 +38,7 @@ fn records_leave_minio_when_they_should() {
 }
 
 #[test]
-#[ignore = "needs Azurite"]
+#[ignore = "long: the same scenario as with MinIO, and needs Azurite"]
 fn records_leave_azure_when_they_should() {
     expiry::run(Store::Azurite(azurite::Azurite::start()));
 }

@@ -25,6 +25,9 @@ pub struct Arguments {
     /// Run the classes of tests/conformance/quick.txt, as CI does
     #[arg(long)]
     quick: bool,
+    /// Run the classes of tests/conformance/long.txt, as `cargo xtask test --long` does
+    #[arg(long)]
+    long: bool,
     /// Run the excluded tests, too
     #[arg(long)]
     all: bool,
@@ -38,9 +41,12 @@ struct Outcome {
 
 /// # Errors
 /// A test did not pass, or the tests could not be run.
-pub(crate) fn run(Arguments { mut selection, quick, all }: Arguments) -> Result<(), String> {
+pub(crate) fn run(Arguments { mut selection, quick, long, all }: Arguments) -> Result<(), String> {
     if quick {
-        selection.extend(quick_classes()?);
+        selection.extend(listed_classes("quick.txt")?);
+    }
+    if long {
+        selection.extend(listed_classes("long.txt")?);
     }
     if selection.is_empty() {
         selection = SUITES.map(str::to_owned).to_vec();
@@ -55,8 +61,8 @@ pub(crate) fn run(Arguments { mut selection, quick, all }: Arguments) -> Result<
     let excluded = if all { Vec::new() } else { exclusions(&read(&folder().join("excluded.tsv"))?)? };
     let skip = out.join("skip.txt");
     fs::write(&skip, excluded.join("\n")).map_err(|error| format!("{}: {error}", skip.display()))?;
-    // The quick classes run beside other tests.
-    let jobs_per_core = if quick { 1 } else { JOBS_PER_CORE };
+    // The listed classes run beside other tests.
+    let jobs_per_core = if quick || long { 1 } else { JOBS_PER_CORE };
     let jobs = jobs_per_core * std::thread::available_parallelism().map_or(1, usize::from);
     let mut outcomes = run_tests(&binary, &out.join("results"), &selection, &skip, jobs)?;
     if let Some(name) = selection.iter().find(|name| has_no_test(name, &outcomes)) {
@@ -95,9 +101,9 @@ fn exclusions(lines: &str) -> Result<Vec<String>, String> {
     lines.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(name).collect()
 }
 
-/// The classes that CI runs.
-fn quick_classes() -> Result<Vec<String>, String> {
-    let lines = read(&folder().join("quick.txt"))?;
+/// The classes in a file of `tests/conformance`.
+fn listed_classes(file: &str) -> Result<Vec<String>, String> {
+    let lines = read(&folder().join(file))?;
     Ok(lines.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned).collect())
 }
 

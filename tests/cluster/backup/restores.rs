@@ -194,7 +194,7 @@ fn a_cluster_whose_disks_are_all_lost_comes_back_from_a_folder() {
 }
 
 #[test]
-#[ignore = "needs MinIO"]
+#[ignore = "long: the same scenario as with a directory, and needs MinIO"]
 fn a_cluster_whose_disks_are_all_lost_comes_back_from_s3() {
     let minio = Minio::start();
     let settings = minio.settings();

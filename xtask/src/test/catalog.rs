@@ -59,14 +59,14 @@ pub fn list(programs: &[TestProgram]) -> Result<Vec<Test>, String> {
     Ok(tests)
 }
 
-/// `cargo xtask conformance --quick`, as one test.
-pub fn kafkas_own_tests() -> Result<Test, String> {
+/// `cargo xtask conformance --LIST`, as one test.
+pub fn kafkas_own_tests(list: &str, tier: Tier) -> Result<Test, String> {
     Ok(Test {
-        name: "conformance/quick".to_owned(),
-        tier: Tier::Rest,
+        name: format!("conformance/{list}"),
+        tier,
         reason: "needs Java and network namespaces".to_owned(),
         program: std::env::current_exe().map_err(|error| format!("this program has no path: {error}"))?,
-        arguments: vec!["conformance".to_owned(), "--quick".to_owned()],
+        arguments: vec!["conformance".to_owned(), format!("--{list}")],
         folder: root(),
     })
 }

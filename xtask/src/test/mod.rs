@@ -24,7 +24,7 @@ pub struct Arguments {
     /// Run the tests that need clients, Java, Docker or root; installs what is missing, if it may
     #[arg(long, conflicts_with = "long")]
     rest: bool,
-    /// Run the tests that take minutes each
+    /// Run the tests that are too slow for CI
     #[arg(long)]
     long: bool,
     /// A folder of crates/, or tests, or xtask
@@ -43,7 +43,8 @@ pub fn run(Arguments { filters, rest, long, package }: &Arguments) -> Result<(),
     let programs = crate::cargo::build(package.as_deref().map(|name| name.trim_start_matches("raftsman-")))?;
     let mut tests = catalog::list(&programs)?;
     if package.is_none() {
-        tests.push(catalog::kafkas_own_tests()?);
+        tests.push(catalog::kafkas_own_tests("quick", Tier::Rest)?);
+        tests.push(catalog::kafkas_own_tests("long", Tier::Long)?);
     }
     if let Some(part) = filters.iter().find(|part| tests.iter().all(|test| !test.name.contains(*part))) {
         return Err(format!("no test has {part:?} in its name\n{SEE_HELP}"));

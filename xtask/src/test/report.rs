@@ -86,7 +86,7 @@ pub fn left_out(tests: &[Test]) -> String {
     [
         (Tier::OnlyRust, "need only Rust".to_owned(), ""),
         (Tier::Rest, format!("need more than Rust ({needs})"), " --rest"),
-        (Tier::Long, "take minutes each".to_owned(), " --long"),
+        (Tier::Long, "are too slow for CI".to_owned(), " --long"),
     ]
     .into_iter()
     .filter(|(tier, ..)| of(*tier).count() > 0)
@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn a_skipped_test_fails_in_ci_only() {
         for is_ci in [false, true] {
-            let test = super::super::catalog::kafkas_own_tests().unwrap();
+            let test = super::super::catalog::kafkas_own_tests("quick", Tier::Rest).unwrap();
             let verdict = Verdict::Skipped("root".into());
             let run = Run { test, verdict, took: Duration::ZERO, cpu: Duration::ZERO, log: "none".into() };
             let mut report = Report::new(1, is_ci);
