@@ -29,6 +29,8 @@ pub struct SchemaValidation {
     pub values: Option<SubjectNameStrategy>,
     /// Whether what is checked is also decoded.
     pub decodes_payloads: bool,
+    /// Whether decoded JSON must also satisfy the `format` keywords of its schema.
+    pub checks_formats: bool,
 }
 
 impl SchemaValidation {
@@ -40,13 +42,20 @@ impl SchemaValidation {
         };
         let (keys, values) = (part(KEYS, KEY_STRATEGY), part(VALUES, VALUE_STRATEGY));
         let decodes_payloads = topic::SCHEMA_VALIDATION_PAYLOAD.set_in(settings) == Some(true);
-        (keys.is_some() || values.is_some()).then_some(SchemaValidation { keys, values, decodes_payloads })
+        let checks_formats = topic::SCHEMA_VALIDATION_FORMATS.set_in(settings) == Some(true);
+        (keys.is_some() || values.is_some()).then_some(SchemaValidation {
+            keys,
+            values,
+            decodes_payloads,
+            checks_formats,
+        })
     }
 
     /// Whether a topic setting is one of validation. Apache Kafka has none of them.
     pub fn has_setting(name: &str) -> bool {
         let strategies = KEY_STRATEGY.into_iter().chain(VALUE_STRATEGY).map(Setting::name);
-        let switches = KEYS.into_iter().chain(VALUES).chain([topic::SCHEMA_VALIDATION_PAYLOAD]).map(Setting::name);
+        let extensions = [topic::SCHEMA_VALIDATION_PAYLOAD, topic::SCHEMA_VALIDATION_FORMATS];
+        let switches = KEYS.into_iter().chain(VALUES).chain(extensions).map(Setting::name);
         switches.chain(strategies).any(|known| known == name)
     }
 
@@ -56,7 +65,11 @@ impl SchemaValidation {
         [KEYS, VALUES].into_iter().try_for_each(|names| check_agreement(names, settings))?;
         [KEY_STRATEGY, VALUE_STRATEGY].into_iter().try_for_each(|names| check_agreement(names, settings))?;
         let (payload, dead_letters) = (topic::SCHEMA_VALIDATION_PAYLOAD, topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE);
+        let formats = topic::SCHEMA_VALIDATION_FORMATS;
         let conflict = match SchemaValidation::of(settings) {
+            _ if formats.set_in(settings) == Some(true) && payload.set_in(settings) != Some(true) => {
+                format!("{formats}=true would check nothing: set {payload} to true, or remove it")
+            }
             None if payload.set_in(settings) == Some(true) => {
                 format!("{payload}=true would check nothing: set {} or {} to true, or remove it", VALUES[0], KEYS[0])
             }
@@ -93,7 +106,9 @@ mod tests {
 
     #[test]
     fn both_spellings_switch_validation_on() {
-        let of = |keys, values, decodes_payloads| Some(SchemaValidation { keys, values, decodes_payloads });
+        let of = |keys, values, decodes_payloads| {
+            Some(SchemaValidation { keys, values, decodes_payloads, checks_formats: false })
+        };
         for (text, expected) in [
             ("confluent.value.schema.validation=false confluent.key.subject.name.strategy=RecordNameStrategy", None),
             ("confluent.value.schema.validation=TRUE", of(None, Some(TopicName), false)),
@@ -119,6 +134,7 @@ mod tests {
         assert!(TopicConfig::validate("confluent.value.subject.name.strategy", "com.example.Own").is_err());
         for (text, words) in [
             ("schema.validation.payload=true", "would check nothing"),
+            ("confluent.value.schema.validation=true schema.validation.formats=true", "set schema.validation.payload"),
             ("confluent.key.schema.validation=false redpanda.key.schema.id.validation=true", "two names"),
             (
                 "confluent.value.subject.name.strategy=TopicNameStrategy \

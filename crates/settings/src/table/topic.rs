@@ -143,6 +143,8 @@ settings! {
     RETENTION_MS: i64 = "retention.ms", long(-1), "604800000", Running, Live,
         &[same(node::LOG_RETENTION_MS), scaled(node::LOG_RETENTION_MINUTES, 60_000), scaled(node::LOG_RETENTION_HOURS, HOUR_MS)];
         "Age after which segments are deleted; -1 for no limit."
+    SCHEMA_VALIDATION_FORMATS: bool = "schema.validation.formats", BOOLEAN, "false", Running, Live WhereSet;
+        "Extends payload validation to the format keyword of JSON Schema, such as date-time, email and uuid."
     SCHEMA_VALIDATION_PAYLOAD: bool = "schema.validation.payload", BOOLEAN, "false", Running, Live WhereSet;
         "Extends schema validation to payloads: rejects keys and values that do not match their schema."
     SEGMENT_BYTES: i32 = "segment.bytes", int(1_048_576), "1073741824", Running, Live, &[same(node::LOG_SEGMENT_BYTES)];

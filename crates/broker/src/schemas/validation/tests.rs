@@ -30,7 +30,7 @@ fn registry() -> Registry {
 }
 
 fn of_values(strategy: SubjectNameStrategy) -> SchemaValidation {
-    SchemaValidation { keys: None, values: Some(strategy), decodes_payloads: false }
+    SchemaValidation { keys: None, values: Some(strategy), decodes_payloads: false, checks_formats: false }
 }
 
 fn batch(values: &[Vec<u8>]) -> BatchBuilder {
