@@ -16,12 +16,33 @@ Third-party software in Raftsman
 The raftsman binary contains the Rust standard library (MIT OR Apache-2.0) and the crates below, unmodified. The source
 code of each crate is available at the address below its name.
 
-Statically linked builds also contain the GNU C Library (LGPL-2.1-or-later, https://www.gnu.org/software/libc/).
-To use another version of that library, build Raftsman from source.
+Statically linked builds also contain the GNU C Library, glibc (LGPL-2.1-or-later, https://www.gnu.org/software/libc/).
+You may modify that library and link Raftsman with your version. To do so, install your glibc and run `cargo xtask dist`
+in Raftsman's source tree.
 
-The container image also contains BusyBox (GPL-2.0-only, https://busybox.net/) and Mozilla's CA certificates (MPL-2.0),
-from the packages busybox-static and ca-certificates of the distribution that it was built on.
+The container image also contains BusyBox (GPL-2.0-only, https://busybox.net/) and Mozilla's CA certificates (MPL-2.0).
+BusyBox is a separate program, which is statically linked with its own copy of glibc.
+
+If you distribute these binaries, include this file and offer the following sources from the same place:
+
+- With a statically linked raftsman: the source of glibc, and the source of Raftsman and its crates for relinking.
+- With the image, in addition: the sources of BusyBox, of the glibc in BusyBox, and of the CA certificates.
+
+These components come from the Linux distribution on which Raftsman was built. Its source packages include the
+distribution's patches and build configuration. To download one, enable that distribution's deb-src repositories and run
+`apt-get source --download-only NAME=VERSION`. Superseded versions are kept at https://snapshot.debian.org/ for Debian,
+and at https://launchpad.net/ubuntu for Ubuntu.
+
 END
+
+packages='libc6-dev busybox-static ca-certificates'
+[ ! -f /etc/os-release ] || sed -n 's/^PRETTY_NAME=/Distribution: /p' /etc/os-release
+for package in $packages; do
+    # shellcheck disable=SC2016 # dpkg-query expands these fields
+    sources=$(dpkg-query --show --showformat '${source:Package}=${source:Version} ${Built-Using}\n' "$package" 2>/dev/null |
+        sed '/^[^ ]*= /d; s/ (= /=/g; s/[),]//g; s/ $//')
+    echo "Source packages of $package: ${sources:-unknown, because the package was not installed with dpkg}"
+done
 
 # show TITLE FILE: prints a license text, or refers to an identical one above.
 show() {
@@ -35,8 +56,11 @@ show() {
     fi
 }
 
-for name in LGPL-2.1 GPL-2; do
+for name in LGPL-2.1 GPL-2 MPL-2.0; do
     [ ! -f "/usr/share/common-licenses/$name" ] || show "$name" "/usr/share/common-licenses/$name"
+done
+for package in $packages; do
+    [ ! -f "/usr/share/doc/$package/copyright" ] || show "$package/copyright" "/usr/share/doc/$package/copyright"
 done
 
 printf '%s\n' "$crates" | sed '/^raftsman-/d; s/ (\*)$//; s/ v/ /' | sort -u | while read -r name version license; do
