@@ -22,8 +22,6 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The upgrade tests build an earlier release from the history.
-          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
