@@ -47,6 +47,7 @@ pub use dispatcher::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer,
 pub use exchange::{Exchange, ExchangeError, PipelinedExchange, ServedVersions};
 pub use limits::controller::ControllerLimiter;
 pub use listener_security::{ListenerSecurity, PreviousProtocol, SecurityProtocol};
+pub use liveness::ping_interval;
 pub use metrics::{ListenerMetrics, NetworkMetrics};
 pub use provisional::ProvisionalAuth;
 pub use raftsman_sasl::Mechanism;

@@ -16,18 +16,25 @@ use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep_until};
 
-/// How long a connection is idle before a ping is sent.
+/// The shortest time for which a connection is idle before a ping is sent.
 pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(500);
 /// The timeout of pings for HTTP/2 libraries, which need one. [`Liveness`] acts long before.
 pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(3600);
-/// The longest time without a write while bytes arrive.
-const RECEIPT_INTERVAL: Duration = Duration::from_millis(200);
+/// The longest time without a write while bytes arrive. It exceeds the default interval of broker
+/// heartbeats, which get a response anyway.
+const RECEIPT_INTERVAL: Duration = Duration::from_millis(300);
 /// An empty frame of an unassigned type, which every peer ignores (RFC 9113, section 5.5).
 const RECEIPT: &[u8] = &[0, 0, 0, 0xf5, 0, 0, 0, 0, 0];
 /// The most bytes that are read before HTTP/2 asks for them.
 const READ_AHEAD_MAX: usize = 1 << 20;
 
-/// The socket of an HTTP/2 connection that pings every [`PING_INTERVAL`]. Reads and writes fail
+/// The longest ping interval for a connection with this silence limit. Each ping wakes both nodes, so
+/// a connection with a long limit sends it only two seconds before that limit.
+pub fn ping_interval(silence_limit: Duration) -> Duration {
+    silence_limit.saturating_sub(Duration::from_secs(2)).max(PING_INTERVAL)
+}
+
+/// The socket of an HTTP/2 connection that pings every [`ping_interval`]. Reads and writes fail
 /// once nothing has arrived for the silence limit.
 ///
 /// Receipts are written when the socket is flushed. The `h2` crate does that after each read, and
@@ -47,7 +54,7 @@ pub struct Liveness<S> {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
-    /// `silence_limit` includes the [`PING_INTERVAL`].
+    /// `silence_limit` includes the [`ping_interval`].
     pub fn new(socket: S, silence_limit: Duration) -> Liveness<S> {
         let now = Instant::now();
         Liveness {
@@ -55,7 +62,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
             silence_limit,
             last_read: now,
             last_write: now,
-            timer: Box::pin(sleep_until(now + PING_INTERVAL)),
+            timer: Box::pin(sleep_until(now + ping_interval(silence_limit))),
             awaits_answer: false,
             read_ahead: BytesMut::new(),
             receipt: &[],
@@ -65,7 +72,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
     fn bytes_arrived(&mut self) {
         self.last_read = Instant::now();
         if std::mem::take(&mut self.awaits_answer) {
-            self.timer.as_mut().reset(self.last_read + PING_INTERVAL);
+            self.timer.as_mut().reset(self.last_read + ping_interval(self.silence_limit));
         }
     }
 
@@ -77,14 +84,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
         loop {
             ready!(self.timer.as_mut().poll(cx));
             self.read_waiting_bytes(cx)?;
-            let (now, idle_at) = (Instant::now(), self.last_read + PING_INTERVAL);
+            let (now, idle_at) = (Instant::now(), self.last_read + ping_interval(self.silence_limit));
             if now < idle_at {
                 self.timer.as_mut().reset(idle_at);
             } else if std::mem::replace(&mut self.awaits_answer, true) {
                 let silence = format!("it has sent nothing for {:?}", self.silence_limit);
                 return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, silence)));
             } else {
-                self.timer.as_mut().reset(now + self.silence_limit.saturating_sub(PING_INTERVAL));
+                self.timer.as_mut().reset(now + self.silence_limit.saturating_sub(ping_interval(self.silence_limit)));
             }
         }
     }

@@ -15,7 +15,7 @@ use crate::stream::Stream;
 /// has sent these gets pings, and is disconnected if it does not answer.
 const BEGINNING_BYTES: usize = 24 + 9;
 /// How long a peer that is stopped or cut off goes unnoticed.
-const SILENCE_LIMIT: Duration = Duration::from_secs(4);
+pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(4);
 
 /// An HTTP/2 connection to a controller. It counts against the limits until it is dropped.
 pub(super) struct GrpcConnection {

@@ -2,7 +2,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_net::{Security, Stream, connector, endpoint};
+use raftsman_net::{Security, Stream, connector, endpoint, ping_interval};
 use raftsman_rpc::raft::raft_client::RaftClient;
 use tokio::io::AsyncReadExt;
 use tonic::Status;
@@ -17,7 +17,8 @@ pub(in crate::raft) const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
 /// A channel that connects when it is first used.
 pub(super) fn channel(address: &str, security: &Security) -> Result<Channel, tonic::transport::Error> {
-    Ok(endpoint(address)?.connect_with_connector_lazy(connector(SILENCE_LIMIT, security.clone())))
+    let endpoint = endpoint(address)?.http2_keep_alive_interval(ping_interval(SILENCE_LIMIT));
+    Ok(endpoint.connect_with_connector_lazy(connector(SILENCE_LIMIT, security.clone())))
 }
 
 pub(super) fn client(channel: Channel) -> RaftClient<Channel> {

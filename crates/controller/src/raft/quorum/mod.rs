@@ -41,7 +41,7 @@ use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, QuorumNode, Raft
 /// How long a proposal may take before its outcome counts as unknown.
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How often the store is checked.
+/// How often a slow store is checked.
 const STORE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long Raft may take to stop. It may be waiting for a disk.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -337,10 +337,7 @@ impl Quorum {
     /// another leader, this controller stops leading and reports nothing until the store responds
     /// again.
     pub async fn watch_store(self: Arc<Quorum>) {
-        let mut looks = tokio::time::interval(STORE_CHECK_INTERVAL);
-        looks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
-            looks.tick().await;
             let waited = self.log.flush_duration();
             let stalled = waited > self.quorum_silence;
             let changed = self.stalled.send_if_modified(|before| std::mem::replace(before, stalled) != stalled);
@@ -352,6 +349,8 @@ impl Quorum {
                 ),
                 (true, false) => tracing::info!("the metadata store's disk responds again"),
             }
+            // No flush can exceed the limit before then.
+            tokio::time::sleep(self.quorum_silence.saturating_sub(waited).max(STORE_CHECK_INTERVAL)).await;
         }
     }
 
