@@ -11,7 +11,7 @@ use crate::stream::TLS_HANDSHAKE;
 const SMALLEST_READ: usize = 1 << 10;
 /// Buffer size of a busy connection until it knows the next frame's length.
 const LARGEST_FIRST_READ: usize = 16 << 10;
-/// Memory that is allocated at once for a frame if the sender has sent frames of that length
+/// Memory that is allocated at once for a frame if the sender has sent frames of half that length
 /// before.
 const LARGEST_TRUSTED: usize = 1 << 20;
 /// Buffers up to this size are not charged to the budget.
@@ -56,7 +56,7 @@ pub(crate) struct FrameReader {
     charge: Charge,
     min_frame: usize,
     max_frame: usize,
-    /// Approximate length of the longest recent frame. This much memory is allocated in advance.
+    /// Approximate length of the longest recent frame. Twice as much memory may be allocated in advance.
     proven: usize,
     pace: Option<Pace>,
     /// Whether no frame has been complete yet.
@@ -147,7 +147,7 @@ impl FrameReader {
         let whole = self.announced().ok().flatten().map(|length| length + 4);
         let target = match whole {
             Some(whole) if received < whole => {
-                whole.min((received * 2).max(self.proven.min(LARGEST_TRUSTED)).max(SMALLEST_READ))
+                whole.min((received * 2).max((2 * self.proven).min(LARGEST_TRUSTED)).max(SMALLEST_READ))
             }
             _ => received + self.proven.clamp(SMALLEST_READ, LARGEST_FIRST_READ),
         };
@@ -155,7 +155,14 @@ impl FrameReader {
             if target > FREE_BYTES && !self.charge.try_resize(target) {
                 return false;
             }
-            self.buffer.reserve(target - received);
+            if whole == Some(target) && received <= LARGEST_TRUSTED {
+                // `reserve` may double the buffer, and the log copies a batch that wastes that much.
+                let mut exact = BytesMut::with_capacity(target);
+                exact.extend_from_slice(&self.buffer);
+                self.buffer = exact;
+            } else {
+                self.buffer.reserve(target - received);
+            }
             self.recharge();
         }
         true
