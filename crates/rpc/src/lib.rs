@@ -8,6 +8,7 @@
 mod authorize;
 mod convert;
 mod generated;
+pub mod replication;
 mod revocable;
 
 pub use authorize::{Authorized, METHODS};
