@@ -1,7 +1,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::cold_read::{MemoryOnly, MissingBytes};
+use crate::cold_read::{FileReader, MissingBytes};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, FileSystem};
 
@@ -34,11 +34,8 @@ impl LogStorage {
     }
 
     /// Wraps a file for reading: restricted to memory if this is a copy from `in_memory`.
-    pub(crate) fn reader(&self, file: Arc<dyn File>) -> Arc<dyn File> {
-        match &self.missing {
-            Some(missing) => Arc::new(MemoryOnly::new(file, Arc::clone(missing))),
-            None => file,
-        }
+    pub(crate) fn reader(&self, file: Arc<dyn File>) -> FileReader {
+        FileReader { file, missing: self.missing.clone() }
     }
 
     /// Makes all files created, renamed and removed so far survive a power cut.

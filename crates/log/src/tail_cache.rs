@@ -2,7 +2,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use raftsman_types::Offset;
 
 /// Most reads begin in the last few appends. A binary search would touch memory that no processor's
@@ -11,6 +11,12 @@ const NEWEST_TRIED: usize = 8;
 /// The memory that an append takes besides its bytes: its entry, its reference count, and the
 /// allocator's headers.
 const OVERHEAD_BYTES: usize = 112;
+/// Consecutive small appends share a slab of up to this size, which saves two allocations for each.
+const SLAB_BYTES_MAX: usize = 32 << 10;
+/// A slab is at most this fraction of the cached bytes, so that a quiet log reserves no memory.
+const SLABS_PER_CACHE: usize = 8;
+/// A slab has space for at least this many appends, so that little is wasted at its end.
+const APPENDS_PER_SLAB: usize = 8;
 
 /// Memory limit shared by all logs of a broker, for their tail caches or for their deferred writes.
 #[derive(Debug)]
@@ -45,6 +51,8 @@ impl CacheBudget {
 #[derive(Debug, Default)]
 pub(crate) struct TailCache {
     appends: VecDeque<CachedAppend>,
+    /// The unused part of the newest slab.
+    slab: BytesMut,
     bytes: usize,
     budget: Option<Arc<CacheBudget>>,
 }
@@ -60,6 +68,26 @@ impl TailCache {
     pub(crate) fn set_budget(&mut self, budget: Arc<CacheBudget>) {
         self.clear();
         self.budget = Some(budget);
+    }
+
+    /// The bytes of the next append in a buffer that the cache can keep. The cache counts only their
+    /// length, so a small batch must not keep its whole request or frame in memory.
+    pub(crate) fn buffer_for(&mut self, bytes: Bytes) -> BytesMut {
+        let (length, slab_bytes) = (bytes.len(), (self.bytes / SLABS_PER_CACHE).min(SLAB_BYTES_MAX));
+        if self.slab.capacity() < length && length * APPENDS_PER_SLAB <= slab_bytes {
+            self.slab = BytesMut::with_capacity(slab_bytes);
+        }
+        if self.slab.capacity() >= length {
+            self.slab.extend_from_slice(&bytes);
+            return self.slab.split();
+        }
+        match bytes.try_into_mut() {
+            Ok(mut own) => {
+                let has_room_for_twice = own.try_reclaim(length);
+                if has_room_for_twice { BytesMut::from(&own[..]) } else { own }
+            }
+            Err(shared) => BytesMut::from(&shared[..]),
+        }
     }
 
     /// Adds an append. If it does not fit even without the older ones, the cache is left empty,
@@ -119,6 +147,7 @@ impl TailCache {
     }
 
     pub(crate) fn clear(&mut self) {
+        self.slab = BytesMut::new();
         std::mem::take(&mut self.appends).into_iter().for_each(|append| self.release(append.bytes.len()));
     }
 

@@ -164,11 +164,7 @@ impl Reader {
     }
 
     pub fn nullable_records(&mut self, flexible: bool) -> Result<Option<Records>, DecodeError> {
-        let Some(bytes) = self.nullable_bytes(flexible)? else { return Ok(None) };
-        if !bytes.is_empty() {
-            self.afford(size_of::<Bytes>())?;
-        }
-        Ok(Some(Records::from(bytes)))
+        Ok(self.nullable_bytes(flexible)?.map(Records::from))
     }
 
     /// Subtracts an allocation from the frame's allowance.

@@ -1,21 +1,21 @@
 use bytes::{Bytes, BytesMut};
+use raftsman_records::Chunks;
 
 /// The bytes of a `records` field in the chunks in which they arrived. Reading and writing them
 /// never copies.
 #[derive(Debug, Clone, Default)]
 pub struct Records {
-    chunks: Vec<Bytes>,
-    length: usize,
+    chunks: Chunks,
 }
 
 impl Records {
     /// Length in bytes.
     pub fn len(&self) -> usize {
-        self.length
+        self.chunks.iter().map(Bytes::len).sum()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.length == 0
+        self.chunks.is_empty()
     }
 
     /// The chunks in order. No chunk is empty.
@@ -28,7 +28,7 @@ impl Records {
         if self.chunks.len() < 2 {
             return self.chunks.pop().unwrap_or_default();
         }
-        let mut whole = BytesMut::with_capacity(self.length);
+        let mut whole = BytesMut::with_capacity(self.len());
         self.chunks.iter().for_each(|chunk| whole.extend_from_slice(chunk));
         whole.freeze()
     }
@@ -36,25 +36,27 @@ impl Records {
 
 impl From<Bytes> for Records {
     fn from(bytes: Bytes) -> Records {
-        if bytes.is_empty() {
-            return Records::default();
-        }
-        Records::from(vec![bytes])
+        Records::from(Chunks::from([bytes]))
     }
 }
 
 impl From<Vec<Bytes>> for Records {
-    fn from(mut chunks: Vec<Bytes>) -> Records {
+    fn from(chunks: Vec<Bytes>) -> Records {
+        Records::from(Chunks::from(chunks))
+    }
+}
+
+impl From<Chunks> for Records {
+    fn from(mut chunks: Chunks) -> Records {
         chunks.retain(|chunk| !chunk.is_empty());
-        let length = chunks.iter().map(Bytes::len).sum();
-        Records { chunks, length }
+        Records { chunks }
     }
 }
 
 /// Records are equal if their bytes are, however these are split into chunks.
 impl PartialEq for Records {
     fn eq(&self, other: &Records) -> bool {
-        self.length == other.length && self.chunks.iter().flatten().eq(other.chunks.iter().flatten())
+        self.len() == other.len() && self.chunks.iter().flatten().eq(other.chunks.iter().flatten())
     }
 }
 

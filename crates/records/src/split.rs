@@ -3,6 +3,9 @@ use bytes::{Buf, Bytes};
 use crate::batch::RecordBatch;
 use crate::error::BatchError;
 
+/// Consecutive batches in one or more buffers. The usual single buffer needs no allocation.
+pub type Chunks = smallvec::SmallVec<[Bytes; 1]>;
+
 /// Splits consecutive batches, as in a fetch response or a segment, without copying.
 ///
 /// With `allow_partial` an incomplete batch at the end is ignored, because a fetch response ends

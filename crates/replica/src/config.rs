@@ -60,6 +60,8 @@ pub struct ReplicaConfig {
     pub reconnect_backoff_max: Duration,
     /// Threads that open the replicas of one log directory (`num.recovery.threads.per.data.dir`).
     pub recovery_threads: usize,
+    /// Replication streams to each leader (`num.replica.fetchers`).
+    pub fetchers: usize,
     /// Threads that move replicas between log directories (`num.replica.alter.log.dirs.threads`).
     /// `None` means one per directory.
     pub mover_threads: Option<usize>,
@@ -137,6 +139,7 @@ impl ReplicaConfig {
             batch_bytes_max: 104_857_600,
             reconnect_backoff_max: Duration::from_millis(50),
             recovery_threads: 2,
+            fetchers: 1,
             mover_threads: None,
             tail_cache_bytes: 64 << 20,
             deferred_bytes: 64 << 20,

@@ -6,7 +6,7 @@ use raftsman_log::ActiveProducer;
 use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use crate::manager::moving::absolute;
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 use crate::partition::{Partition, ReplicaDescription};
 use crate::{FetchError, ReplicaManager};
 

@@ -8,9 +8,10 @@
 //!   `streams` (the transport between brokers), `background` (flushes, compaction, periodic work).
 //! - [`manager`]: the set of replicas, and what request handlers call. It keeps `bookkeeping` and
 //!   the `moves` between log directories.
-//! - `partition`: a replica behind its lock, and all that both holds replicas and is held by them:
-//!   its log directory, the two ends of replication, its records in object storage (`remote`), and
-//!   the queues in `core`.
+//! - `partition`: a replica behind its lock, its records in object storage (`remote`), and `core`,
+//!   which all replicas share.
+//! - `subscriptions` (the state of both ends of a stream) and `disk::directory` (a log directory).
+//!   They reach replicas only through traits, which `partition` implements.
 //! - Types and state without replicas: `requests` (requests, responses and waiting), `contact`
 //!   (whether a controller responds), `disk`, `incidents` (log lines for operators), `throttle`,
 //!   `settings`, `metrics`, `metered_bucket`, `wakes`.
@@ -53,6 +54,7 @@ mod settings;
 pub mod sim;
 mod startup;
 mod streams;
+mod subscriptions;
 #[cfg(test)]
 mod tests;
 mod throttle;

@@ -155,6 +155,7 @@ impl SteppedReplicas {
         link: Arc<dyn ControllerLink>,
         clock: Arc<dyn Clock>,
     ) -> Result<SteppedReplicas, OpenError> {
+        assert_eq!(config.fetchers, 1, "a simulation has one stream for each leader");
         // A fixed hash key: a random one would order the keys differently in each run.
         let cleaner = Cleaner::new(config.cleaner, [0x5e; 16]);
         let manager = ReplicaManager::open_in(ByHand, config, directories, link, clock)?;
@@ -255,8 +256,10 @@ impl SteppedReplicas {
         for (index, directory) in self.manager.inner.directories.iter().enumerate() {
             let dirty = directory.flushes.take();
             if !dirty.is_empty() && !directory.is_offline() {
-                flushes
-                    .push(Flush { directory: index, round: FlushRound::begin(self.manager.core(), directory, dirty) });
+                flushes.push(Flush {
+                    directory: index,
+                    round: FlushRound::begin(self.manager.core(), directory, dirty.into_iter()),
+                });
             }
         }
         flushes
@@ -330,7 +333,7 @@ impl SteppedReplicas {
 
     /// Starts a connection to a leader; `None` if no replica here ever followed that leader.
     pub fn dial(&self, leader: BrokerId) -> Option<FollowerStream> {
-        let stream = self.manager.inner.streams.lock().get(&leader).cloned()?;
+        let stream = self.manager.inner.streams.lock().get(&(leader, 0)).cloned()?;
         let connection = FollowerConnection::begin(self.manager.core(), &stream);
         let frames = connection.frames();
         Some(FollowerStream { connection, frames })

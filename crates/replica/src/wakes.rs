@@ -6,11 +6,17 @@
 
 use std::cell::RefCell;
 use std::marker::PhantomData;
+use std::sync::Arc;
 
 /// The most wake-ups that are held back. With more, the other threads have enough to do.
 const HELD_MAX: usize = 1024;
 
-type Wake = Box<dyn FnOnce()>;
+/// How many of the latest wake-ups are searched for a duplicate.
+const SEARCHED_MAX: usize = 32;
+
+/// The addresses of a wake-up's target and function.
+type WakeKey = Option<(usize, usize)>;
+type Wake = (WakeKey, Box<dyn FnOnce()>);
 
 thread_local! {
     static HELD: RefCell<Option<Vec<Wake>>> = const { RefCell::new(None) };
@@ -33,16 +39,30 @@ impl HeldWakes {
 impl Drop for HeldWakes {
     fn drop(&mut self) {
         if self.is_outermost {
-            HELD.take().into_iter().flatten().for_each(|wake| wake());
+            HELD.take().into_iter().flatten().for_each(|(_, wake)| wake());
         }
     }
 }
 
+/// Like [`run_soon`], but does nothing if the same wake-up is held back already.
+pub(crate) fn wake_soon<T: 'static>(target: &Arc<T>, wake: fn(&T)) {
+    let key = Some((Arc::as_ptr(target).addr(), wake as usize));
+    let is_held = HELD.with_borrow(|held| held.iter().flatten().rev().take(SEARCHED_MAX).any(|other| other.0 == key));
+    if !is_held {
+        let target = Arc::clone(target);
+        hold(key, move || wake(&target));
+    }
+}
+
 /// Runs `wake` now, or at the end of this thread's [`HeldWakes`].
-pub(crate) fn wake_soon(wake: impl FnOnce() + 'static) {
+pub(crate) fn run_soon(wake: impl FnOnce() + 'static) {
+    hold(None, wake);
+}
+
+fn hold(key: WakeKey, wake: impl FnOnce() + 'static) {
     let now = HELD.with_borrow_mut(|held| match held {
         Some(held) if held.len() < HELD_MAX => {
-            held.push(Box::new(wake));
+            held.push((key, Box::new(wake)));
             None
         }
         _ => Some(wake),
@@ -60,11 +80,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_held_wake_up_is_not_repeated_for_the_same_target() {
+        let targets = [0, 0].map(|count| Arc::new(parking_lot::Mutex::new(count)));
+        let wakes: [fn(&parking_lot::Mutex<u32>); 2] = [|count| *count.lock() += 1, |count| *count.lock() += 100];
+        let held = HeldWakes::begin();
+        for target in targets.iter().cycle().take(20) {
+            wakes.into_iter().for_each(|wake| wake_soon(target, wake));
+        }
+        drop(held);
+        assert_eq!(targets.map(|count| *count.lock()), [101, 101]);
+    }
+
+    #[test]
     fn wake_ups_wait_for_the_outermost_hold_unless_they_are_many() {
         let woken = Rc::new(Cell::new(0));
         let wake = || {
             let woken = Rc::clone(&woken);
-            wake_soon(move || woken.set(woken.get() + 1));
+            run_soon(move || woken.set(woken.get() + 1));
         };
         wake();
         let (outer, inner) = (HeldWakes::begin(), HeldWakes::begin());

@@ -74,7 +74,8 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
         // faster.
         num_network_threads: match settings.is_given(node::NUM_NETWORK_THREADS) {
             true => threads,
-            false => threads.min(machine.cores),
+            // Network threads also serve the replication streams of followers.
+            false => threads.max(2 * replica_fetchers(settings, machine)?).min(machine.cores),
         },
         socket_request_max_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
         queued_max_bytes: queued_max_bytes(settings, machine)?,
@@ -93,6 +94,15 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
             .map_or(Duration::from_secs(u64::from(u32::MAX)), Duration::from_millis),
         ..defaults
     })
+}
+
+/// The number of replication streams from each leader. Each stream has its own connection and buffers.
+///
+/// # Errors
+/// The setting is out of range.
+pub(crate) fn replica_fetchers(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
+    let given: usize = settings.number(node::NUM_REPLICA_FETCHERS)?;
+    Ok(if settings.is_given(node::NUM_REPLICA_FETCHERS) { given.min(16) } else { (machine.cores / 4).clamp(1, 8) })
 }
 
 /// The limit of connections: at most half of the files that may be open, because logs and others
@@ -188,7 +198,7 @@ mod tests {
         assert_eq!((small.queued_max_bytes, small.num_network_threads), (128 << 20, 2));
         let large = with(&[], LARGE).unwrap();
         assert_eq!((large.max_connections, large.max_connections_per_ip), (100_000, 50_000));
-        assert_eq!((large.queued_max_bytes, large.num_network_threads), (512 << 20, 3));
+        assert_eq!((large.queued_max_bytes, large.num_network_threads), (512 << 20, 16));
     }
 
     #[test]

@@ -35,7 +35,7 @@ use raftsman_replica::{HeartbeatAnswer, MissingReplicas, ReplicaConfig, ReplicaM
 
 /// The most threads for replication streams, loading groups and timers. The default is half the
 /// number of processors. The tasks of a stream wake each other for every frame, which is cheapest
-/// on one thread.
+/// on one thread. A higher `num.replica.fetchers` takes precedence.
 const MOST_BACKGROUND_THREADS: usize = 4;
 
 /// The most tasks of a runtime that wait for disks at the same time, each with a block of 256 KiB
@@ -74,7 +74,8 @@ pub(super) fn start(
     // them.
     let lifecycle = runtime("lifecycle", 1)?;
     let available = std::thread::available_parallelism().map_or(1, usize::from);
-    let background = runtime("background", available.div_ceil(2).min(MOST_BACKGROUND_THREADS))?;
+    let usual_threads = available.div_ceil(2).min(MOST_BACKGROUND_THREADS);
+    let background = runtime("background", usual_threads.max(config.fetchers.min(available)))?;
     let config = Arc::new(config);
     let incarnation = IncarnationId(Uuid::from_random(rand::random()));
     let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, config.cluster_id.clone()));
@@ -174,6 +175,7 @@ fn open_replicas(
         cleaner: config.cleaner,
         checkpoint_interval: config.high_watermark_checkpoint_interval,
         recovery_threads: config.recovery_threads,
+        fetchers: config.fetchers,
         catch_up_bytes: config.catch_up_bytes,
         mover_threads: config.mover_threads,
         retention_check_interval: config.log_retention_check_interval,

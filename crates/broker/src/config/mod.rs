@@ -92,6 +92,8 @@ pub struct BrokerConfig {
     pub quota_window: Window,
     /// `num.recovery.threads.per.data.dir`.
     pub recovery_threads: usize,
+    /// Replication streams to each leader (`num.replica.fetchers`).
+    pub fetchers: usize,
     /// Old records on their way to a follower that catches up (`replica.fetch.max.bytes`).
     pub catch_up_bytes: usize,
     /// `log.retention.check.interval.ms`.
@@ -168,6 +170,7 @@ impl BrokerConfig {
             fetch_sessions_max: 1000,
             quota_window: Window::default(),
             recovery_threads: 2,
+            fetchers: 1,
             catch_up_bytes: 1 << 20,
             log_retention_check_interval: Duration::from_secs(300),
             producer_id_check_interval: Duration::from_secs(600),

@@ -1,9 +1,11 @@
 //! Every gRPC message between nodes, and its conversion to the product's types.
 
 use bytes::Bytes;
+use futures::FutureExt;
 use prost::Message;
 use raftsman_controller::hostile;
 use raftsman_metadata::{Listener, MetadataEntry, MetadataImage, MetadataRecord, PartitionChange};
+use raftsman_rpc::replication::LeaderFrameReader;
 use raftsman_rpc::{controller, metadata, partition_from_pb, partition_to_pb, raft, replica};
 
 use crate::input::Input;
@@ -137,10 +139,26 @@ pub(super) fn run(data: &[u8]) {
         None => MESSAGES[chosen](&bytes),
         Some(0) => batch(&bytes),
         Some(1) => partition(&bytes),
-        Some(2) => small_ones(&bytes),
+        Some(2) => {
+            small_ones(&bytes);
+            leader_frame(&bytes);
+        }
         Some(kind @ 3..9) => within(&bytes, || hostile::raft_message(kind as u8 - 3, &bytes)),
         Some(kind) => within(&bytes, || hostile::broker_message(kind as u8 - 9, &bytes)),
     }
+}
+
+/// The reader of a replication stream agrees with prost, wherever the stream's chunks end.
+fn leader_frame(bytes: &Bytes) {
+    let read = |wire: &[u8]| {
+        let chunk = |chunk: &[u8]| Ok::<_, tonic::Status>(hyper::body::Frame::data(Bytes::copy_from_slice(chunk)));
+        let chunks = futures::stream::iter(Vec::from_iter(wire.chunks(bytes.len() % 13 + 1).map(chunk)));
+        let body = tonic::body::Body::new(http_body_util::StreamBody::new(chunks));
+        LeaderFrameReader::new(body, usize::MAX).message().now_or_never().expect("all chunks are ready").ok().flatten()
+    };
+    read(bytes);
+    let framed = [&[0][..], &(bytes.len() as u32).to_be_bytes(), bytes].concat();
+    assert_eq!(read(&framed), replica::LeaderFrame::decode(bytes.clone()).ok());
 }
 
 /// Decodes an entry of the metadata log, and replays it on an image.

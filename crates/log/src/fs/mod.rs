@@ -166,6 +166,14 @@ pub trait File: Send + Sync + fmt::Debug {
         self.read_at(buffer, offset)
     }
 
+    /// Loads a range into the page cache and waits for that.
+    fn load(&self, offset: u64, length: usize) -> io::Result<()> {
+        read_and_discard(self, offset, length)
+    }
+
+    /// A hint whether later writes should stay in the page cache. By default large writes do not.
+    fn cache_writes(&self, _caches: bool) {}
+
     /// Writes all `bytes` at `offset`. After an error, any part of them may be written.
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
 
@@ -200,6 +208,19 @@ pub trait File: Send + Sync + fmt::Debug {
     /// The state of the written data is unknown after an error: a later call that succeeds proves
     /// nothing.
     fn sync_data(&self) -> io::Result<()>;
+}
+
+fn read_and_discard(file: &(impl File + ?Sized), offset: u64, length: usize) -> io::Result<()> {
+    let mut block = vec![0; length.min(64 << 10)];
+    let mut done = 0;
+    while done < length {
+        let wanted = block.len().min(length - done);
+        match file.read_at(&mut block[..wanted], offset + done as u64)? {
+            0 => break,
+            read => done += read,
+        }
+    }
+    Ok(())
 }
 
 /// Reads until `buffer` is full or the file ends. Returns the number of bytes read.

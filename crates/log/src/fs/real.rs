@@ -5,6 +5,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
@@ -25,9 +26,9 @@ pub struct RealFs {
     devices: Arc<Devices>,
 }
 
-/// Writes of at least this size ask the kernel not to keep their pages: readers use our own cache,
-/// and allocating page cache costs more than the write itself. Smaller writes would have the same
-/// page written again and again.
+/// Writes of at least this size start their write-back immediately. Unless readers are expected, they
+/// also ask the kernel not to keep their pages, because allocating page cache costs more than the
+/// write. Smaller writes would have the same page written again and again.
 const DONTCACHE_FROM_BYTES: usize = 64 * 1024;
 /// The page size that writes are aligned to. On systems with larger pages the last page is written
 /// twice.
@@ -39,6 +40,7 @@ const SLICES_MAX: usize = 1024;
 struct RealFile {
     file: fs::File,
     is_direct: bool,
+    caches_writes: AtomicBool,
     dont_cache: Arc<DontCache>,
 }
 
@@ -81,7 +83,12 @@ impl FileSystem for RealFs {
             self.devices.record(&file.metadata()?);
         }
         let is_direct = mode == OpenMode::Direct && set_direct(&file, true);
-        Ok(Arc::new(RealFile { file, is_direct, dont_cache: Arc::clone(&self.dont_cache) }))
+        Ok(Arc::new(RealFile {
+            file,
+            is_direct,
+            caches_writes: AtomicBool::new(false),
+            dont_cache: Arc::clone(&self.dont_cache),
+        }))
     }
 
     fn create_directories(&self, path: &Path) -> io::Result<()> {
@@ -179,9 +186,9 @@ impl RealFile {
             true => total - ((offset + total as u64) % PAGE_BYTES) as usize,
             false => 0,
         };
-        let mut written = 0;
+        let (caches, mut written) = (self.caches_writes.load(Ordering::Relaxed), 0);
         while written < total {
-            let dont_cache = written < whole_pages;
+            let dont_cache = !caches && written < whole_pages;
             let upto = if dont_cache { whole_pages } else { total };
             let first = first_bytes(slices, upto - written);
             match self.write_some(&first, offset + written as u64, dont_cache) {
@@ -195,9 +202,26 @@ impl RealFile {
                 Err(error) => return Err(error),
             }
         }
+        if caches && whole_pages > 0 {
+            // Otherwise the next fsync could find gigabytes to write, and the disk would count as stalled.
+            begin_write_back(&self.file, offset, whole_pages as u64);
+        }
         Ok(())
     }
 }
+
+/// Starts the write-back of a range; a length of 0 means up to the end of the file. The result is
+/// ignored because this is a hint: the next fsync still reports any write error.
+#[cfg(target_os = "linux")]
+fn begin_write_back(file: &fs::File, offset: u64, length: u64) {
+    let (offset, length) = (offset.cast_signed(), length.cast_signed());
+    #[expect(unsafe_code, reason = "there is no safe binding of this call")]
+    // SAFETY: it takes no pointers, and the descriptor is open as long as `file`.
+    let _begun = unsafe { libc::sync_file_range(file.as_raw_fd(), offset, length, libc::SYNC_FILE_RANGE_WRITE) };
+}
+
+#[cfg(not(target_os = "linux"))]
+fn begin_write_back(_file: &fs::File, _offset: u64, _length: u64) {}
 
 /// The first `bytes` of the slices, or fewer if that takes more slices than one call accepts.
 fn first_bytes<'a>(slices: &'a [IoSlice<'_>], mut bytes: usize) -> Vec<IoSlice<'a>> {
@@ -238,6 +262,22 @@ impl File for RealFile {
         Err(ErrorKind::Unsupported.into())
     }
 
+    /// `sendfile` to `/dev/null` fills the page cache without copying a byte. `POSIX_FADV_WILLNEED` would
+    /// not wait, and takes more than twice the CPU because it fills the cache page by page.
+    #[cfg(target_os = "linux")]
+    fn load(&self, offset: u64, length: usize) -> io::Result<()> {
+        use std::os::unix::fs::FileTypeExt;
+        let is_device = |null: &fs::File| null.metadata().is_ok_and(|found| found.file_type().is_char_device());
+        let null = OpenOptions::new().write(true).open("/dev/null").ok().filter(is_device);
+        let sent = null.and_then(|null| rustix::fs::sendfile(null, &self.file, Some(&mut { offset }), length).ok());
+        let sent = sent.unwrap_or(0);
+        super::read_and_discard(self, offset + sent as u64, length - sent)
+    }
+
+    fn cache_writes(&self, caches: bool) {
+        self.caches_writes.store(caches, Ordering::Relaxed);
+    }
+
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         if !self.is_direct {
             return self.write_slices(&mut [IoSlice::new(bytes)], offset);
@@ -272,13 +312,8 @@ impl File for RealFile {
         Ok(self.file.metadata()?.len())
     }
 
-    #[cfg(target_os = "linux")]
     fn begin_write_back(&self) {
-        // A length of 0 means up to the end of the file. The result is ignored because this is a
-        // hint: the sync that follows still reports any write error.
-        #[expect(unsafe_code, reason = "there is no safe binding of this call")]
-        // SAFETY: it takes no pointers, and the descriptor is open as long as `self`.
-        let _begun = unsafe { libc::sync_file_range(self.file.as_raw_fd(), 0, 0, libc::SYNC_FILE_RANGE_WRITE) };
+        begin_write_back(&self.file, 0, 0);
     }
 
     fn sync_data(&self) -> io::Result<()> {
@@ -338,6 +373,19 @@ mod tests {
                 assert_eq!(other_asked.load(Ordering::Relaxed), i + 1);
                 assert_eq!(std::fs::read(&path).unwrap()[..LARGE], content(4));
             }
+        }
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_leaders_writes_stay_in_the_page_cache_and_a_followers_do_not() {
+        let place = tempfile::tempdir().unwrap();
+        let (fs, asked) = with(|file, slices, offset| rustix::io::pwritev(file, slices, offset));
+        let file = fs.open(&place.path().join("a"), OpenMode::Create).unwrap();
+        for (caches, flagged_writes) in [(true, 0), (false, 1), (true, 1)] {
+            file.cache_writes(caches);
+            file.write_all_at(&content(1), OFFSET).unwrap();
+            assert_eq!(asked.load(Ordering::Relaxed), flagged_writes);
         }
     }
 

@@ -75,9 +75,9 @@ impl<E: IndexEntry> SparseIndex<E> {
         let path = Self::path(storage, base_offset);
         let Some(file) = open_if_there(&*storage.fs, &path)? else { return Ok(None) };
         let file = storage.reader(file);
-        let count = partition_point(&*file, self.persisted, |entry: &E| entry.key() <= key).context("read", &path)?;
+        let count = partition_point(&file, self.persisted, |entry: &E| entry.key() <= key).context("read", &path)?;
         match count.checked_sub(1) {
-            Some(i) => read_entry(&*file, i).context("read", &path).map(Some),
+            Some(i) => read_entry(&file, i).context("read", &path).map(Some),
             None => Ok(None),
         }
     }
@@ -89,10 +89,9 @@ impl<E: IndexEntry> SparseIndex<E> {
             && let Some(file) = open_if_there(&*storage.fs, &path)?
         {
             let file = storage.reader(file);
-            let below =
-                partition_point(&*file, self.persisted, |entry: &E| entry.key() < key).context("read", &path)?;
+            let below = partition_point(&file, self.persisted, |entry: &E| entry.key() < key).context("read", &path)?;
             if below < self.persisted {
-                return read_entry(&*file, below).context("read", &path).map(Some);
+                return read_entry(&file, below).context("read", &path).map(Some);
             }
         }
         Ok(self.pending.iter().find(|entry| entry.key() >= key).copied())

@@ -163,7 +163,7 @@ impl TransactionIndex {
                 opened => opened,
             };
             let file = storage.reader(file.context("open", &path)?);
-            let read = |range| read_entries(&*file, range, base_offset).context("read", &path);
+            let read = |range| read_entries(&file, range, base_offset).context("read", &path);
             let (mut low, mut high) = (0, if from > base_offset { self.persisted } else { 0 });
             while high - low > BLOCK_ENTRIES {
                 let middle = low.midpoint(high);

@@ -12,7 +12,7 @@
 //! neither an old frame nor a record that imitates a frame is ever replayed.
 
 use bytes::{Buf, BufMut, Bytes};
-use raftsman_records::crc32c;
+use raftsman_records::{Chunks, crc32c};
 use raftsman_types::{Offset, TopicId, TopicIdPartition, Uuid};
 
 /// Frames are aligned to this, so that a torn write cannot damage an earlier frame.
@@ -26,7 +26,7 @@ const FORGET: u8 = 2;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Entry {
     /// The segment with this base offset has these bytes at this position.
-    Write { at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Vec<Bytes> },
+    Write { at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Chunks },
     /// Earlier entries for segments that begin below this offset do not count.
     Forget { at: TopicIdPartition, below: Offset },
 }
@@ -64,7 +64,7 @@ impl Entry {
             WRITE => {
                 let (position, length) = (bytes.try_get_u64().ok()?, bytes.try_get_u32().ok()? as usize);
                 let batches = (length <= bytes.len()).then(|| bytes.split_to(length))?;
-                Some(Entry::Write { at, base_offset: offset, position, chunks: vec![batches] })
+                Some(Entry::Write { at, base_offset: offset, position, chunks: [batches].into() })
             }
             FORGET => Some(Entry::Forget { at, below: offset }),
             _ => None,

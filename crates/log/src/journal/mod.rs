@@ -20,7 +20,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bytes::Bytes;
+use raftsman_records::Chunks;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use self::file::{AlignedBuffer, Generation, JournalFile};
@@ -106,7 +106,7 @@ impl Journal {
     }
 
     /// Queues a segment's bytes for the next commit. Returns false if there is no room.
-    pub(crate) fn add(&self, at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Vec<Bytes>) -> bool {
+    pub(crate) fn add(&self, at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Chunks) -> bool {
         let entry = Entry::Write { at, base_offset, position, chunks };
         let mut queue = lock(&self.queue);
         let end = queue.position + frame_bytes(queue.bytes + entry.encoded_bytes()) as u64;
@@ -134,7 +134,8 @@ impl Journal {
         }
         let (entries, bytes) = {
             let mut queue = lock(&self.queue);
-            (std::mem::take(&mut queue.entries), queue.bytes)
+            let next = Vec::with_capacity(queue.entries.len());
+            (std::mem::replace(&mut queue.entries, next), queue.bytes)
         };
         let Some(file) = writer.file.as_ref().filter(|_| !entries.is_empty()) else { return Ok(()) };
         let frame = writer.buffer.first(frame_bytes(bytes));

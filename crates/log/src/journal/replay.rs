@@ -92,7 +92,7 @@ impl JournalContent {
                         last.end = end;
                         last.pieces.extend(chunks);
                     }
-                    None => runs.push(Run { position, end, pieces: chunks }),
+                    None => runs.push(Run { position, end, pieces: chunks.into_vec() }),
                 }
             }
             Entry::Forget { at, below } => {

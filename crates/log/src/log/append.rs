@@ -1,9 +1,10 @@
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use raftsman_records::{
     BatchHeader, ControlRecord, RecordBatch, TimestampType, patch_base_offset_and_epoch, patch_log_append_time,
     split_batches,
 };
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
+use smallvec::SmallVec;
 
 use super::Log;
 use super::partition_files::{snapshot_path, write_snapshot};
@@ -11,6 +12,7 @@ use super::transactions::aborted_transaction;
 use crate::error::{AppendError, LogError, StorageError};
 use crate::producer::{SequenceCheck, TransactionMarker};
 use crate::segment::Segment;
+use crate::tail_cache::TailCache;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AppendInfo {
@@ -31,8 +33,10 @@ pub struct AppendInfo {
 /// Batches ready to be written, with their parsed headers.
 struct CheckedBatches {
     bytes: Bytes,
-    headers: Vec<BatchHeader>,
-    controls: Vec<Option<ControlRecord>>,
+    headers: SmallVec<[BatchHeader; 1]>,
+    controls: SmallVec<[Option<ControlRecord>; 1]>,
+    /// Whether the batches come from another log.
+    is_replicated: bool,
 }
 
 impl Log {
@@ -71,7 +75,7 @@ impl Log {
             });
         }
         let log_append_time = (self.config.message_timestamp_type == TimestampType::LogAppendTime).then_some(now.0);
-        checked.assign(self.log_end_offset, leader_epoch, log_append_time);
+        checked.assign(&mut self.tail, self.log_end_offset, leader_epoch, log_append_time);
         self.write(checked, log_append_time, now)
     }
 
@@ -104,7 +108,7 @@ impl Log {
     /// log, `Batch` for damaged ones.
     pub fn append_as_follower(&mut self, batches: Bytes, now: WallTime) -> Result<AppendInfo, AppendError> {
         self.check_online()?;
-        let checked = check_batches(own_buffer(batches).freeze(), true)?;
+        let checked = check_batches(self.tail.buffer_for(batches).freeze(), true)?;
         let start = self.log_start_offset;
         if self.begins_before_empty_log(&checked) {
             self.restart_with_producers(checked.headers[0].base_offset)?;
@@ -217,7 +221,7 @@ impl Log {
         log_append_time: Option<i64>,
         now: WallTime,
     ) -> Result<AppendInfo, AppendError> {
-        let CheckedBatches { bytes, headers, controls } = checked;
+        let CheckedBatches { bytes, headers, controls, is_replicated } = checked;
         let (Some(first), Some(last)) = (headers.first(), headers.last()) else {
             return Err(AppendError::Batch(raftsman_records::BatchError::Truncated {
                 needed: raftsman_records::BATCH_HEADER_BYTES,
@@ -232,6 +236,8 @@ impl Log {
         let interval = self.config.index_interval_bytes;
         let deferral = self.deferral();
         let active = self.segments.last_mut().expect("a log always has a segment");
+        // Consumers read from the leader, so only its writes stay in the page cache.
+        active.caches_writes = !is_replicated;
         let appended = active.append(&self.storage, &bytes, &headers, interval, deferral.as_ref());
         self.take_offline_unless_transient(appended)?;
 
@@ -338,13 +344,13 @@ impl Log {
     }
 }
 
-/// Splits the bytes into batches and parses their headers.
-fn check_batches(bytes: Bytes, check_crc: bool) -> Result<CheckedBatches, AppendError> {
-    let mut headers = Vec::with_capacity(1);
-    let mut controls = Vec::with_capacity(1);
+/// Splits the bytes into batches and parses their headers. Verifies the CRCs of replicated batches.
+fn check_batches(bytes: Bytes, is_replicated: bool) -> Result<CheckedBatches, AppendError> {
+    let mut headers = SmallVec::new();
+    let mut controls = SmallVec::new();
     for batch in split_batches(bytes.clone(), false) {
         let batch: RecordBatch = batch?;
-        if check_crc {
+        if is_replicated {
             batch.check_crc()?;
         }
         let header = *batch.header();
@@ -355,13 +361,19 @@ fn check_batches(bytes: Bytes, check_crc: bool) -> Result<CheckedBatches, Append
         controls.push(batch.control_record()?);
         headers.push(header);
     }
-    Ok(CheckedBatches { bytes, headers, controls })
+    Ok(CheckedBatches { bytes, headers, controls, is_replicated })
 }
 
 impl CheckedBatches {
     /// Sets offsets, leader epoch and append time in the bytes and in the headers.
-    fn assign(&mut self, first_offset: Offset, leader_epoch: LeaderEpoch, log_append_time: Option<i64>) {
-        let mut buffer = own_buffer(std::mem::take(&mut self.bytes));
+    fn assign(
+        &mut self,
+        tail: &mut TailCache,
+        first_offset: Offset,
+        leader_epoch: LeaderEpoch,
+        log_append_time: Option<i64>,
+    ) {
+        let mut buffer = tail.buffer_for(std::mem::take(&mut self.bytes));
         let mut rest = &mut buffer[..];
         let mut offset = first_offset;
         for header in &mut self.headers {
@@ -377,17 +389,5 @@ impl CheckedBatches {
             rest = behind;
         }
         self.bytes = buffer.freeze();
-    }
-}
-
-/// The bytes in a buffer of their own, which is less than three times as large. The tail cache
-/// counts only their length, so a small batch must not keep its whole request or frame in memory.
-fn own_buffer(bytes: Bytes) -> BytesMut {
-    match bytes.try_into_mut() {
-        Ok(mut own) => {
-            let has_room_for_twice = own.try_reclaim(own.len());
-            if has_room_for_twice { BytesMut::from(&own[..]) } else { own }
-        }
-        Err(shared) => BytesMut::from(&shared[..]),
     }
 }

@@ -1,12 +1,12 @@
 use bytes::Bytes;
-use raftsman_records::BatchHeader;
+use raftsman_records::{BatchHeader, Chunks};
 use raftsman_types::Offset;
 
 use super::Log;
 use super::stored_batches::StoredBatches;
 use crate::cold_read::ColdRead;
-use crate::error::{IoContext, ReadError};
-use crate::fs::read_full_at;
+use crate::error::{ReadError, StorageError};
+use crate::fs::{File, read_full_at};
 use crate::read_buffer::READ_BUFFERS;
 use crate::segment::{FoundBatch, Segment};
 use crate::storage::LogStorage;
@@ -15,7 +15,7 @@ use crate::storage::LogStorage;
 pub struct ReadData {
     /// The batches in order; each chunk has only whole batches. The first batch may begin before
     /// the requested offset.
-    pub chunks: Vec<Bytes>,
+    pub chunks: Chunks,
     /// The offset after the last batch, where the next read continues. The requested offset if
     /// nothing was read.
     pub next_offset: Offset,
@@ -43,7 +43,7 @@ struct ReadState {
 impl ReadState {
     /// How many of `bytes`, which start with a batch, to return: whole batches within the limits.
     /// Also returns whether the read ends there.
-    fn take(&mut self, bytes: &Bytes) -> (usize, bool) {
+    fn take(&mut self, bytes: &[u8]) -> (usize, bool) {
         let mut taken = 0;
         while let Ok(header) = BatchHeader::parse(&bytes[taken..]) {
             let size = header.size_in_bytes();
@@ -152,7 +152,7 @@ impl Log {
         if from < start || from > end {
             return Err(ReadError::OutOfRange { offset: from, start, end });
         }
-        let data = ReadData { chunks: Vec::new(), next_offset: from };
+        let data = ReadData { chunks: Chunks::new(), next_offset: from };
         let upto = upto.min(end);
         let is_over = from >= upto || (max_bytes == 0 && !at_least_one);
         Ok(ReadState { data, remaining_bytes: max_bytes, upto, at_least_one, is_over })
@@ -166,12 +166,9 @@ impl Log {
         }
         let Some(appends) = self.tail.appends_from(from) else { return false };
         for (base_offset, _, bytes) in appends {
-            let mut bytes = bytes.clone();
-            if base_offset < from {
-                bytes = bytes.slice(bytes_before(&bytes, from)..);
-            }
-            let (taken, done) = reading.take(&bytes);
-            reading.push(bytes.slice(..taken));
+            let start = if base_offset < from { bytes_before(bytes, from) } else { 0 };
+            let (taken, done) = reading.take(&bytes[start..]);
+            reading.push(bytes.slice(start..start + taken));
             if done {
                 break;
             }
@@ -205,16 +202,12 @@ impl Log {
         if segment.size == 0 {
             return Ok(false);
         }
-        let file = segment.reader(storage)?;
-        let found = segment.find(storage, &*file, from)?;
-        if from < end && found.as_ref().is_none_or(|found| found.header.base_offset > from) {
-            segment.check_batch_below(storage, &*file, from)?;
-        }
-        let Some(found) = found else { return Ok(false) };
-        if !found.offset_is_confirmed {
-            segment.check_gap(storage, &*file, &found, from)?;
-        }
-        let FoundBatch { mut position, header, offset_is_confirmed } = found;
+        let file = segment.borrowed_reader(storage)?;
+        let Some(FoundBatch { mut position, header, offset_is_confirmed }) =
+            find_first(storage, segment, &file, from, end)?
+        else {
+            return Ok(false);
+        };
         // A batch that reaches beyond its segment is damaged, so it is checked below.
         if header.next_offset() > reading.upto && header.next_offset() <= end && offset_is_confirmed {
             return Ok(true);
@@ -223,9 +216,9 @@ impl Log {
         if reading.data.is_empty() && reading.at_least_one {
             wanted = wanted.max(header.size_in_bytes());
         }
-        let path = segment.path(storage);
+        let path = || segment.path(storage);
         let mut check = StoredBatches {
-            file: &*file,
+            file: &file,
             path: &path,
             epochs: &self.epochs,
             size: segment.size,
@@ -235,18 +228,22 @@ impl Log {
         };
         while position < segment.size {
             let length = (segment.size - position).min(wanted as u64) as usize;
-            let block =
-                READ_BUFFERS.read(length, |block| read_full_at(&*file, block, position)).context("read", &path)?;
+            let block = READ_BUFFERS
+                .read(length, |block| read_full_at(&file, block, position))
+                .map_err(|error| StorageError::new("read", &path(), error))?;
             let (good, mut problem) = check.check(&block, position)?;
             if block.len() < length && problem.is_none() {
                 // The file was truncated by someone else, so the missing part is damage.
                 problem = Some(check.truncated(position + good as u64, block.len() - good));
             }
-            let (taken, done) = reading.take(&block.slice(..good));
+            let (taken, done) = reading.take(&block[..good]);
             // Memory limits count what is returned, so a small part must not keep the whole block.
             let is_small_part = taken < block.len() / 2;
             reading.push(if is_small_part { Bytes::copy_from_slice(&block[..taken]) } else { block.slice(..taken) });
             position += taken as u64;
+            if taken > 0 {
+                segment.move_cursor(from, reading.data.next_offset, position);
+            }
             wanted = reading.remaining_bytes;
             if let Some(problem) = problem.filter(|_| taken == good && !done) {
                 return Err(problem);
@@ -258,6 +255,28 @@ impl Log {
         }
         Ok(false)
     }
+}
+
+/// The first batch at or after `from` in a segment that ends at `end`. Checks that a gap before it is not
+/// the result of corruption.
+fn find_first(
+    storage: &LogStorage,
+    segment: &Segment,
+    file: &dyn File,
+    from: Offset,
+    end: Offset,
+) -> Result<Option<FoundBatch>, ReadError> {
+    if let Some(found) = segment.find_at_cursor(file, from) {
+        return Ok(Some(found));
+    }
+    let found = segment.find(storage, file, from)?;
+    if from < end && found.as_ref().is_none_or(|found| found.header.base_offset > from) {
+        segment.check_batch_below(storage, file, from)?;
+    }
+    if let Some(found) = found.as_ref().filter(|found| !found.offset_is_confirmed) {
+        segment.check_gap(storage, file, found, from)?;
+    }
+    Ok(found)
 }
 
 /// Size of the batches in `bytes` that end before `offset`.

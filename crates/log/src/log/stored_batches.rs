@@ -1,18 +1,19 @@
-use std::path::Path;
+use std::path::PathBuf;
 
 use bytes::Bytes;
 use raftsman_records::{BATCH_HEADER_BYTES, BatchError, BatchHeader, RecordBatch};
 use raftsman_types::Offset;
 
 use crate::epoch_cache::EpochCache;
-use crate::error::{IoContext, ReadError, StorageError};
+use crate::error::{ReadError, StorageError};
 use crate::fs::{File, read_full_at};
 
 /// Checks batches read from a segment: their CRC, and their offset and leader epoch, which the CRC
 /// does not cover, against the neighbouring batches and the epochs of the log.
 pub(super) struct StoredBatches<'a> {
     pub(super) file: &'a dyn File,
-    pub(super) path: &'a Path,
+    /// Called only for errors.
+    pub(super) path: &'a dyn Fn() -> PathBuf,
     pub(super) epochs: &'a EpochCache,
     pub(super) size: u64,
     /// The segment's end offset, exclusive.
@@ -81,7 +82,8 @@ impl StoredBatches<'_> {
         match block.get(in_block..in_block + base.len()) {
             Some(bytes) => base.copy_from_slice(bytes),
             None => {
-                read_full_at(self.file, &mut base, position).context("read", self.path)?;
+                read_full_at(self.file, &mut base, position)
+                    .map_err(|error| StorageError::new("read", &(self.path)(), error))?;
             }
         }
         Ok(Offset::from_be_bytes(base))
@@ -94,6 +96,6 @@ impl StoredBatches<'_> {
     }
 
     fn damaged(&self, position: u64, source: BatchError) -> ReadError {
-        ReadError::Damaged { path: self.path.to_owned(), position, source }
+        ReadError::Damaged { path: (self.path)(), position, source }
     }
 }

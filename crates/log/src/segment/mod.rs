@@ -1,12 +1,14 @@
+mod cursors;
 mod deferring;
 mod finding;
 mod loading;
 mod pending;
 
+use cursors::ReadCursors;
 pub(crate) use deferring::Deferral;
 pub(crate) use finding::{FindError, FoundBatch};
 pub(crate) use pending::DueWrites;
-use pending::PendingWrites;
+use pending::{PendingWrites, SegmentReader};
 
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -45,6 +47,9 @@ pub(crate) struct Segment {
     pending: Option<PendingWrites>,
     /// Usually open only while the segment is in use or has something to flush.
     file: SegmentFile,
+    /// Whether writes should stay in the page cache.
+    pub(crate) caches_writes: bool,
+    cursors: ReadCursors,
     offset_index: SparseIndex<OffsetEntry>,
     time_index: SparseIndex<TimeEntry>,
     pub(crate) transactions: TransactionIndex,
@@ -77,6 +82,8 @@ impl Segment {
             journalled_size: 0,
             pending: None,
             file: SegmentFile::default(),
+            caches_writes: false,
+            cursors: ReadCursors::default(),
             offset_index: SparseIndex::empty(),
             time_index: SparseIndex::empty(),
             transactions: TransactionIndex::default(),
@@ -305,6 +312,7 @@ impl Segment {
         offset: Offset,
         index_interval_bytes: u64,
     ) -> Result<(), StorageError> {
+        self.cursors = ReadCursors::default();
         self.cut_file(storage, position)?;
         self.forget_from(storage, position, offset, index_interval_bytes).map_err(StorageError::into_permanent)
     }
@@ -366,16 +374,19 @@ impl Segment {
         let file = self.file(storage)?;
         // Set before the write. The file cannot be closed in between, because it is held here.
         self.file.written();
+        file.cache_writes(self.caches_writes);
         Ok(file)
     }
 
     /// The file for one read, including deferred writes.
     pub(crate) fn reader(&self, storage: &LogStorage) -> Result<Arc<dyn File>, StorageError> {
+        Ok(Arc::new(self.borrowed_reader(storage)?.into_owned()))
+    }
+
+    /// Like [`Segment::reader`], without allocating.
+    pub(crate) fn borrowed_reader(&self, storage: &LogStorage) -> Result<SegmentReader<'_>, StorageError> {
         let file = storage.reader(self.file.get(&*storage.fs, || self.path(storage), OpenMode::Read)?);
-        Ok(match &self.pending {
-            Some(pending) if !pending.is_empty() => pending.view(file),
-            _ => file,
-        })
+        Ok(SegmentReader::new(file, self.pending.as_ref()))
     }
 
     pub(crate) fn is_open(&self) -> bool {

@@ -2,6 +2,7 @@
 //! them at once, on a thread that may block. This does not weaken durability, because written
 //! batches are not durable before a flush either.
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use raftsman_types::Offset;
 
+use crate::cold_read::FileReader;
 use crate::fs::{File, write_pieces_or_cut};
 use crate::tail_cache::CacheBudget;
 
@@ -23,7 +25,7 @@ pub(crate) struct PendingWrites {
     budget: Option<Arc<CacheBudget>>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct DeferredAppend {
     base_offset: Offset,
     bytes: Bytes,
@@ -173,11 +175,6 @@ impl PendingWrites {
         Ok(())
     }
 
-    /// The file with the deferred writes at its end.
-    pub(crate) fn view(&self, file: Arc<dyn File>) -> Arc<dyn File> {
-        Arc::new(PendingView { file, start: self.start, pieces: self.all() })
-    }
-
     fn all(&self) -> Vec<Bytes> {
         self.pieces.iter().map(|piece| piece.bytes.clone()).collect()
     }
@@ -197,24 +194,44 @@ impl Drop for PendingWrites {
 
 /// A read-only view of a file with its deferred writes.
 #[derive(Debug)]
-struct PendingView {
-    file: Arc<dyn File>,
+pub(crate) struct SegmentReader<'a> {
+    file: FileReader,
     start: u64,
-    pieces: Vec<Bytes>,
+    pieces: Cow<'a, VecDeque<DeferredAppend>>,
 }
 
-impl File for PendingView {
+impl<'a> SegmentReader<'a> {
+    pub(super) fn new(file: FileReader, pending: Option<&'a PendingWrites>) -> SegmentReader<'a> {
+        let (start, pieces) =
+            pending.map(|pending| (pending.start, Cow::Borrowed(&pending.pieces))).unwrap_or_default();
+        SegmentReader { file, start, pieces }
+    }
+
+    pub(super) fn into_owned(self) -> SegmentReader<'static> {
+        SegmentReader { file: self.file, start: self.start, pieces: Cow::Owned(self.pieces.into_owned()) }
+    }
+}
+
+impl File for SegmentReader<'_> {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        if self.pieces.is_empty() {
+            return self.file.read_at(buffer, offset);
+        }
         if let Some(before) = self.start.checked_sub(offset).filter(|before| *before > 0) {
             // Read only up to `start`, because a running flush may have written part of the rest.
             let length = buffer.len().min(before as usize);
             return self.file.read_at(&mut buffer[..length], offset);
         }
-        let mut read = 0;
-        for piece in cut_front(&self.pieces, offset - self.start) {
+        let (mut read, mut skip) = (0, (offset - self.start) as usize);
+        for DeferredAppend { bytes, .. } in &*self.pieces {
+            let piece = &bytes[skip.min(bytes.len())..];
+            skip = skip.saturating_sub(bytes.len());
             let length = piece.len().min(buffer.len() - read);
             buffer[read..read + length].copy_from_slice(&piece[..length]);
             read += length;
+            if read == buffer.len() {
+                break;
+            }
         }
         Ok(read)
     }
@@ -232,7 +249,10 @@ impl File for PendingView {
     }
 
     fn length(&self) -> io::Result<u64> {
-        Ok(self.start + self.pieces.iter().map(|piece| piece.len() as u64).sum::<u64>())
+        if self.pieces.is_empty() {
+            return self.file.length();
+        }
+        Ok(self.start + self.pieces.iter().map(|piece| piece.bytes.len() as u64).sum::<u64>())
     }
 
     fn sync_data(&self) -> io::Result<()> {

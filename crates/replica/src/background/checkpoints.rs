@@ -7,10 +7,10 @@ use std::time::Duration;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_types::{MonotonicTime, TopicPartition};
 
+use crate::disk::directory::CheckpointedOffsets;
 use crate::manager::Replicas;
 use crate::partition::Partition;
-use crate::partition::core::Core;
-use crate::partition::directory::{CheckpointedOffsets, Directory};
+use crate::partition::core::{Core, Directory};
 
 /// The pause between two early checkpoints, for each replica of the broker.
 const PAUSE_PER_REPLICA: Duration = Duration::from_micros(100);

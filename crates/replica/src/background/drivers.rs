@@ -14,8 +14,7 @@ use crate::background::cleaner::Cleaner;
 use crate::background::flusher;
 use crate::config::CleanerConfig;
 use crate::manager::{Drivers, Replicas};
-use crate::partition::core::Core;
-use crate::partition::fetch_stream::FetchStream;
+use crate::partition::core::{Core, FetchStream};
 use crate::partition::isr_queue;
 use crate::streams::dialer;
 

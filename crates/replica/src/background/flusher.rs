@@ -8,8 +8,7 @@ use raftsman_log::{FlushTicket, GroupTicket, JournalTicket};
 
 use crate::disk::log_sync_error;
 use crate::partition::Partition;
-use crate::partition::core::Core;
-use crate::partition::directory::Directory;
+use crate::partition::core::{Core, Directory};
 use crate::wakes::HeldWakes;
 
 /// One group commit: the records that a directory's logs had when it began.
@@ -22,7 +21,11 @@ pub(crate) struct FlushRound {
 
 impl FlushRound {
     /// Covers the records that these logs have written until now.
-    pub fn begin(core: &Arc<Core>, directory: &Arc<Directory>, dirty: Vec<Arc<Partition>>) -> FlushRound {
+    pub fn begin(
+        core: &Arc<Core>,
+        directory: &Arc<Directory>,
+        dirty: impl ExactSizeIterator<Item = Arc<Partition>>,
+    ) -> FlushRound {
         let (mut journalled, mut tickets) = (Vec::with_capacity(dirty.len()), Vec::new());
         for partition in dirty {
             match partition.begin_flush(directory) {
@@ -88,10 +91,9 @@ impl FlushRound {
 /// Flushes until the queue is stopped.
 pub(crate) fn drive(core: &Arc<Core>, directory: &Arc<Directory>) {
     while let Some(dirty) = directory.flushes.next(|| core.now()) {
-        for together in dirty.chunks(directory.flushed_together_max()) {
-            if !directory.is_offline() {
-                FlushRound::begin(core, directory, together.to_vec()).complete();
-            }
+        let mut dirty = dirty.into_iter();
+        while dirty.len() > 0 && !directory.is_offline() {
+            FlushRound::begin(core, directory, dirty.by_ref().take(directory.flushed_together_max())).complete();
         }
     }
 }

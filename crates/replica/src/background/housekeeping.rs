@@ -10,8 +10,7 @@ use raftsman_types::MonotonicTime;
 use crate::ReplicaManager;
 use crate::background::checkpoints::{EarlyCheckpoints, checkpoint_directories};
 use crate::manager::Replicas;
-use crate::partition::core::{Core, HousekeepingWork};
-use crate::partition::fetch_stream::FetchStream;
+use crate::partition::core::{Core, FetchStream, HousekeepingWork};
 
 /// The interval between checks of leaders that have to act when time passes, and of streams that
 /// wait for a quota or have a new high watermark to send.

@@ -9,8 +9,7 @@ use raftsman_log::{FlushTicket, LogError};
 use crate::disk::log_sync_error;
 use crate::manager::Replicas;
 use crate::partition::Partition;
-use crate::partition::core::Core;
-use crate::partition::directory::Directory;
+use crate::partition::core::{Core, Directory};
 
 /// One step writes up to this many logs or bytes, and a pause follows. If everything were written at
 /// once, the journal's writes would wait behind it.

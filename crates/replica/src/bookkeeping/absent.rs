@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use raftsman_metadata::{MetadataImage, PartitionImage, RecoveryState};
 use raftsman_types::{BrokerId, DirectoryId, Offset, TopicIdPartition, TopicPartition};
 
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 use crate::requests::unavailable::ReplicaUnavailable;
 
 /// A replica whose log is damaged below the flushed offset or cannot be converted.

@@ -8,7 +8,7 @@ use tonic::Status;
 
 use super::{ConsumerLag, Position};
 use crate::partition::core::Core;
-use crate::partition::fetch_stream::LeaderAddress;
+use crate::subscriptions::fetch_state::LeaderAddress;
 
 /// How long a leader may take to answer. It can be short, because metrics are requested again soon.
 const TIMEOUT: Duration = Duration::from_millis(500);

@@ -88,7 +88,8 @@ impl<T> FlushQueue<T> {
 
     fn take_from(&self, state: &mut QueueState<T>) -> Vec<T> {
         self.urgent.store(false, Ordering::Release);
-        std::mem::take(&mut state.dirty)
+        let next = Vec::with_capacity(state.dirty.len());
+        std::mem::replace(&mut state.dirty, next)
     }
 
     /// Waits until a flush is due and takes the whole queue; `None` once the queue is stopped and

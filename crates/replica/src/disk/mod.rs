@@ -1,5 +1,6 @@
 //! The parts of a log directory that do not depend on replicas.
 
+pub(crate) mod directory;
 pub(crate) mod flush_queue;
 pub(crate) mod kept;
 pub(crate) mod log_memory;
@@ -25,3 +26,7 @@ pub(crate) fn log_sync_error(outcome: std::io::Result<()>) {
         tracing::debug!("a sync failed: {error}");
     }
 }
+
+/// A read may need an index entry, a batch header and the batches from the disk. If it needs more
+/// than this many reads, the data does not stay in the page cache, and the read waits for the disk.
+pub(crate) const COLD_READS_MAX: usize = 6;

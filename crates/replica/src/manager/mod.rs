@@ -25,10 +25,9 @@ use crate::bookkeeping::shared::SharedPartitions;
 use crate::disk::log_memory::LogMemory;
 use crate::moves::Moves;
 use crate::partition::Partition;
-use crate::partition::core::Core;
-use crate::partition::directory::Directory;
-use crate::partition::fetch_stream::FetchStream;
+use crate::partition::core::{Core, Directory, FetchStream};
 use crate::requests::unavailable::ReplicaUnavailable;
+use crate::subscriptions::spread::stream_of;
 use crate::{
     Acks, AppendError, AppendOrigin, Appended, Appender, CleanerConfig, DeleteRecordsError, FetchError, FetchRead,
     FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
@@ -58,7 +57,8 @@ pub(crate) struct Replicas {
     pub moves: Arc<Moves>,
     /// Replicas that could not be created because the disk was full or too many files were open.
     pub pending_replicas: Mutex<BTreeSet<TopicIdPartition>>,
-    pub streams: Mutex<BTreeMap<BrokerId, Arc<FetchStream>>>,
+    /// By leader and index.
+    pub streams: Mutex<BTreeMap<(BrokerId, usize), Arc<FetchStream>>>,
     pub memory: LogMemory,
     pub record_times: RecordTimes,
     /// Locked while the set of replicas or their roles change.
@@ -381,10 +381,10 @@ impl ReplicaManager {
 }
 
 impl Replicas {
-    /// The stream to a leader, which is opened if there is none.
-    pub fn stream(&self, leader: BrokerId) -> Arc<FetchStream> {
+    /// The stream to a partition's leader, which is opened if there is none.
+    pub fn stream(&self, leader: BrokerId, at: TopicIdPartition) -> Arc<FetchStream> {
         let mut streams = self.streams.lock();
-        let stream = streams.entry(leader).or_insert_with(|| {
+        let stream = streams.entry((leader, stream_of(at, self.core.config.fetchers))).or_insert_with(|| {
             let stream = FetchStream::new(&self.core, leader);
             self.drivers.stream_begun(&self.core, &stream);
             stream

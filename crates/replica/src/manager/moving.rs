@@ -11,7 +11,7 @@ use crate::ReplicaManager;
 use crate::manager::Replicas;
 use crate::moves::directory_move::DirectoryMove;
 use crate::partition::Partition;
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 
 /// Why a replica does not move to another log directory.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use raftsman_types::{DirectoryId, MonotonicTime};
 
+use crate::disk::COLD_READS_MAX;
 use crate::disk::recorded_directory;
 use crate::moves::Moves;
-use crate::partition::core::Core;
-use crate::partition::directory::Directory;
-use crate::partition::{COLD_READS_MAX, CopyError, CopyRead, LogVersion, Partition};
+use crate::partition::core::{Core, Directory};
+use crate::partition::{CopyError, CopyRead, LogVersion, Partition};
 
 /// The most bytes that one step copies.
 const STEP_BYTES_MAX: usize = 1 << 20;

@@ -17,8 +17,7 @@ use raftsman_types::{DirectoryId, MonotonicTime, TopicIdPartition, TopicPartitio
 
 use crate::disk::recorded_directory;
 use crate::moves::directory_move::{DirectoryMove, MoveProgress};
-use crate::partition::core::Core;
-use crate::partition::directory::Directory;
+use crate::partition::core::{Core, Directory};
 use crate::partition::{CopyError, Partition};
 
 /// The most entries in `MovesState::chosen`.

@@ -12,7 +12,8 @@ use raftsman_replication::{IsrProposal, SubscribeRequest};
 use raftsman_rpc::replica::BatchIdentity;
 use raftsman_types::{LeaderEpoch, Offset};
 
-use super::{Availability, COLD_READS_MAX, Partition, ReplicaState, Role};
+use super::{Availability, Partition, ReplicaState, Role};
+use crate::disk::COLD_READS_MAX;
 use crate::incidents::Incident;
 
 /// The most epochs by which the controller is asked to raise a leader epoch. It writes a record for

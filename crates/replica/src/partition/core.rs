@@ -9,18 +9,22 @@ use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, Wal
 use crate::activity::Activity;
 use crate::contact::heartbeats::{Contact, HeartbeatAnswer};
 use crate::contact::link::ControllerLink;
+use crate::disk::directory::{self, DirectoryOwner};
 use crate::incidents::{Incident, Incidents};
 use crate::metrics::ReplicaMetrics;
 use crate::partition::Partition;
-use crate::partition::directory::Directory;
-use crate::partition::fetch_stream::FetchStream;
-use crate::partition::follower_streams::FollowerStreams;
 use crate::partition::isr_queue::IsrQueue;
 use crate::partition::remote::Remote;
-use crate::partition::send_stream::SendStream;
 use crate::settings::{CurrentImage, DeletionPermit};
+use crate::subscriptions::follower_streams::FollowerStreams;
+use crate::subscriptions::replica::{StreamOwner, TicksStreams};
+use crate::subscriptions::{fetch_stream, send_stream};
 use crate::throttle::Throttle;
 use crate::{Clock, ReplicaConfig};
+
+pub(crate) type Directory = directory::Directory<Core>;
+pub(crate) type FetchStream = fetch_stream::FetchStream<Core>;
+pub(crate) type SendStream = send_stream::SendStream<Core>;
 
 /// What all replicas of a broker share. It owns no partitions.
 pub(crate) struct Core {
@@ -30,7 +34,7 @@ pub(crate) struct Core {
     pub housekeeping: HousekeepingQueue,
     pub throttle: Throttle,
     pub contact: Contact,
-    pub followers: FollowerStreams,
+    pub followers: FollowerStreams<Core>,
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
     pub activity: Activity,
@@ -55,7 +59,7 @@ impl Core {
             housekeeping: HousekeepingQueue::default(),
             throttle: Throttle::default(),
             contact,
-            followers: FollowerStreams::default(),
+            followers: FollowerStreams::new(),
             metrics: ReplicaMetrics::default(),
             incidents: Incidents::default(),
             activity: Activity::default(),
@@ -169,6 +173,72 @@ impl Core {
     }
 }
 
+impl DirectoryOwner for Core {
+    type Replica = Partition;
+
+    fn config(&self) -> &ReplicaConfig {
+        &self.config
+    }
+
+    fn now(&self) -> MonotonicTime {
+        Core::now(self)
+    }
+
+    fn deletion_permit(&self) -> Option<DeletionPermit> {
+        Core::deletion_permit(self)
+    }
+
+    fn incident(&self, incident: Incident, example: impl FnOnce() -> String) {
+        Core::incident(self, incident, example);
+    }
+
+    fn checkpoint_later(&self, directory: Arc<Directory>) {
+        self.housekeeping.add(|work| work.checkpoints.push(directory));
+    }
+
+    fn replicas_retired(&self) {
+        self.housekeeping.wake();
+    }
+
+    fn directory_failed(&self, directory: Arc<Directory>) {
+        self.link.directory_offline(directory.id);
+        self.housekeeping.add(|work| work.failed.push(directory));
+        self.housekeeping.changed.notify_one();
+    }
+}
+
+impl StreamOwner for Core {
+    type Replica = Partition;
+
+    fn config(&self) -> &ReplicaConfig {
+        &self.config
+    }
+
+    fn throttle(&self) -> &Throttle {
+        &self.throttle
+    }
+
+    fn now(&self) -> MonotonicTime {
+        Core::now(self)
+    }
+
+    fn is_contact_stale(&self) -> bool {
+        self.contact.is_stale(Core::now(self))
+    }
+}
+
+impl TicksStreams<SendStream> for Core {
+    fn tick_later(&self, stream: Arc<SendStream>) {
+        self.housekeeping.add(|work| work.send_streams.push(stream));
+    }
+}
+
+impl TicksStreams<FetchStream> for Core {
+    fn tick_later(&self, stream: Arc<FetchStream>) {
+        self.housekeeping.add(|work| work.streams.push(stream));
+    }
+}
+
 /// Work for the housekeeping thread, which sleeps while there is none.
 #[derive(Default)]
 pub(crate) struct HousekeepingQueue {
@@ -202,18 +272,6 @@ impl HousekeepingQueue {
         self.add(|work| work.leaders.push(partition));
     }
 
-    pub fn send_stream(&self, send_stream: Arc<SendStream>) {
-        self.add(|work| work.send_streams.push(send_stream));
-    }
-
-    pub fn stream(&self, stream: Arc<FetchStream>) {
-        self.add(|work| work.streams.push(stream));
-    }
-
-    pub fn checkpoint(&self, directory: Arc<Directory>) {
-        self.add(|work| work.checkpoints.push(directory));
-    }
-
     pub fn first_flush(&self, directory: Arc<Directory>) {
         self.add(|work| work.first_flushes.push(directory));
     }
@@ -229,11 +287,6 @@ impl HousekeepingQueue {
 
     pub fn wake(&self) {
         self.add(|work| work.is_woken = true);
-    }
-
-    pub fn failed(&self, directory: Arc<Directory>) {
-        self.add(|work| work.failed.push(directory));
-        self.changed.notify_one();
     }
 
     /// Ends the thread and drops the remaining work.

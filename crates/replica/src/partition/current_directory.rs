@@ -1,7 +1,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 
 /// The log directory that a replica is in. Every request needs it, so it is read without a lock:
 /// one atomic load for a replica that has never moved.

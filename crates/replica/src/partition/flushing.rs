@@ -11,7 +11,7 @@ use raftsman_types::{Offset, WallTime};
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::disk::flush_queue::FlushUrgency;
 use crate::disk::log_sync_error;
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 use crate::wakes::wake_soon;
 
 /// A replica cannot be flushed, because its log directory has failed.
@@ -208,13 +208,15 @@ impl Partition {
     }
 
     pub(super) fn queue_flush_with(self: &Arc<Self>, urgency: FlushUrgency) {
-        let directory = Arc::clone(self.directory());
+        let directory = self.directory();
         let is_new = !self.flush_queued.swap(true, Ordering::AcqRel);
         if is_new {
             directory.flushes.push(Arc::clone(self));
         }
-        if is_new || urgency == FlushUrgency::Urgent {
-            wake_soon(move || directory.flushes.wake(urgency));
+        if urgency == FlushUrgency::Urgent {
+            wake_soon(directory, |directory| directory.flushes.wake(FlushUrgency::Urgent));
+        } else if is_new {
+            wake_soon(directory, |directory| directory.flushes.wake(FlushUrgency::Delayed));
         }
     }
 }

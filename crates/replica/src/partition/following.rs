@@ -1,17 +1,26 @@
+use std::cell::Cell;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_metadata::ThrottledSide;
 use raftsman_records::split_batches;
 use raftsman_replication::{Durability, Follower, FollowerEffect, FollowerEvent};
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
+use smallvec::{SmallVec, smallvec};
 
 use super::{Availability, FollowerRole, Partition, ReplicaState, Role};
 use crate::AppendError;
 use crate::disk::flush_queue::FlushUrgency;
 use crate::incidents::Incident;
-use crate::partition::fetch_stream::FetchStream;
+use crate::partition::core::FetchStream;
+
+/// Events for further steps, the next one last.
+type Events = SmallVec<[FollowerEvent; 2]>;
+
+thread_local! {
+    /// An empty list that is reused, so that a step does not allocate.
+    static EFFECTS: Cell<Vec<FollowerEffect>> = const { Cell::new(Vec::new()) };
+}
 
 impl Partition {
     /// Starts to follow a leader, or continues with changed settings.
@@ -92,15 +101,6 @@ impl Partition {
         waits
     }
 
-    /// Whether this replica's received records count against the follower quota (KIP-73). In-sync
-    /// replicas are never throttled.
-    pub fn is_throttled_follower(&self) -> bool {
-        let me = self.core.me();
-        self.core.throttle.is_set(ThrottledSide::Follower)
-            && self.settings.read().throttled_followers.contains(self.at.partition, me)
-            && self.core.image().partition(self.at).is_some_and(|state| !state.isr.contains(&me))
-    }
-
     /// Handles the leader's answer to a subscription, or its new watermarks. Returns whether the
     /// follower needs a tick.
     pub fn subscription_state(self: &Arc<Self>, stream: &Arc<FetchStream>, answer: pb::SubscriptionState) -> bool {
@@ -153,14 +153,13 @@ impl Partition {
         event: FollowerEvent,
         mut payload: Option<Bytes>,
     ) {
-        let mut events = vec![event];
+        let (mut events, mut effects): (Events, _) = (smallvec![event], EFFECTS.take());
         while let Some(event) = events.pop() {
             let Role::Follower(FollowerRole { machine, stream, .. }) = &mut state.role else { return };
-            let mut effects = Vec::new();
             machine.step(self.core.now(), event, &mut effects);
             let (leader, leader_epoch) = (machine.leader(), machine.leader_epoch());
             let stream = Arc::clone(stream);
-            for effect in effects {
+            for effect in effects.drain(..) {
                 match effect {
                     FollowerEffect::Subscribe { log_end_offset, last_epoch, flushed_offset, log_start_offset } => {
                         // The leader treats the records reported here as written.
@@ -216,6 +215,7 @@ impl Partition {
                 }
             }
         }
+        EFFECTS.set(effects);
     }
 
     /// Whether the leader has none of this replica's committed records, although it has not deleted
@@ -257,13 +257,13 @@ impl Partition {
         state: &mut ReplicaState,
         leader_epoch: LeaderEpoch,
         records: Bytes,
-    ) -> Vec<FollowerEvent> {
+    ) -> Events {
         if let Err(reason) = check(&records, leader_epoch) {
             tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {reason}");
-            return vec![FollowerEvent::AppendRefused];
+            return smallvec![FollowerEvent::AppendRefused];
         }
         if !self.directory().has_space(records.len(), false) {
-            return vec![FollowerEvent::DiskFull];
+            return smallvec![FollowerEvent::DiskFull];
         }
         let defers = state.durability() == Durability::Flushed;
         state.log.defer_writes(defers);
@@ -303,37 +303,33 @@ impl Partition {
             }
             Err(error @ raftsman_log::AppendError::Storage(_)) => {
                 self.directory().fail(&self.core, &error);
-                Vec::new()
+                Events::new()
             }
             Err(error) => {
                 tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {error}");
-                vec![FollowerEvent::AppendRefused]
+                smallvec![FollowerEvent::AppendRefused]
             }
         }
     }
 
-    fn truncated(
-        self: &Arc<Self>,
-        state: &mut ReplicaState,
-        done: Result<(), raftsman_log::LogError>,
-    ) -> Vec<FollowerEvent> {
+    fn truncated(self: &Arc<Self>, state: &mut ReplicaState, done: Result<(), raftsman_log::LogError>) -> Events {
         match done {
             // Nothing was changed. The follower subscribes again later and is told again where the
             // logs diverge.
             Err(error) if error.is_out_of_files() => {
                 self.directory().out_of_files(&self.core, &error);
-                return vec![FollowerEvent::AppendRefused];
+                return smallvec![FollowerEvent::AppendRefused];
             }
             // The log is unchanged. The follower subscribes again when the disk has space, and is
             // told again where to truncate.
             Err(error) if error.is_out_of_space() => {
                 tracing::warn!(partition = %self.name(), "cannot truncate the log while the disk is full: {error}");
                 self.directory().out_of_space();
-                return vec![FollowerEvent::DiskFull];
+                return smallvec![FollowerEvent::DiskFull];
             }
             Err(error) => {
                 self.directory().fail(&self.core, &error);
-                return Vec::new();
+                return Events::new();
             }
             Ok(()) => {}
         }
@@ -342,7 +338,7 @@ impl Partition {
         state.high_watermark = state.high_watermark.clamp(log.start, log.end);
         let (last_epoch, last_record_epoch) = (state.latest_epoch(), state.last_record_epoch());
         // Events are taken from the end of the list.
-        vec![self.log_start_uncertain(state), FollowerEvent::Truncated { log, last_epoch, last_record_epoch }]
+        smallvec![self.log_start_uncertain(state), FollowerEvent::Truncated { log, last_epoch, last_record_epoch }]
     }
 }
 

@@ -112,6 +112,6 @@ impl Partition {
     pub fn inspect_log(&self, from: Offset, max_bytes: usize) -> Result<Vec<Bytes>, ReadError> {
         let state = self.state.lock();
         let end = state.log.log_end_offset();
-        if from >= end { Ok(Vec::new()) } else { Ok(state.log.inspect(from, max_bytes)?.chunks) }
+        if from >= end { Ok(Vec::new()) } else { Ok(state.log.inspect(from, max_bytes)?.chunks.into_vec()) }
     }
 }

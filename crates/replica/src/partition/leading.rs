@@ -1,11 +1,12 @@
+use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use raftsman_log::Log;
 use raftsman_replication::{
-    Durability, FollowerTrouble, IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
-    LeadershipView, SubscribeRequest, SubscriptionKey,
+    FollowerTrouble, IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings, LeadershipView,
+    SubscribeRequest, SubscriptionKey,
 };
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionEpoch};
@@ -14,8 +15,13 @@ use tokio::sync::oneshot;
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
 use crate::AppendError;
 use crate::disk::flush_queue::FlushUrgency;
-use crate::partition::send_stream::SendStream;
+use crate::partition::core::SendStream;
 use crate::requests::waiters::CommitOutcome;
+
+thread_local! {
+    /// An empty list that is reused, so that a step does not allocate.
+    static EFFECTS: Cell<Vec<LeaderEffect>> = const { Cell::new(Vec::new()) };
+}
 
 impl Partition {
     /// Starts to lead, or continues with changed metadata. Returns false if that has to be tried
@@ -126,20 +132,6 @@ impl Partition {
         self.step_leader(&mut state, LeaderEvent::Subscribed { request, log_start_offset, epoch_end });
     }
 
-    /// Handles a follower's report of its written and flushed offsets. Returns the one that counts
-    /// for this partition's durability.
-    pub fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) -> Offset {
-        let &pb::Ack { written_offset, flushed_offset, log_start_offset, .. } = ack;
-        let mut state = self.state.lock();
-        if matches!(state.role, Role::Leader(_)) {
-            self.step_leader(&mut state, LeaderEvent::Acked { key, written_offset, flushed_offset, log_start_offset });
-        }
-        match state.durability() {
-            Durability::Written => written_offset,
-            Durability::Flushed => flushed_offset,
-        }
-    }
-
     pub fn unsubscribed(self: &Arc<Self>, key: SubscriptionKey) {
         let mut state = self.state.lock();
         if let Role::Leader(leader) = &mut state.role {
@@ -193,15 +185,15 @@ impl Partition {
 
     pub(super) fn step_leader(self: &Arc<Self>, state: &mut ReplicaState, event: LeaderEvent) {
         let Role::Leader(leader) = &mut state.role else { return };
-        let mut effects = Vec::new();
+        let mut effects = EFFECTS.take();
         leader.machine.step(self.core.now(), event, &mut effects);
         self.carry_out(state, effects);
     }
 
-    fn carry_out(self: &Arc<Self>, state: &mut ReplicaState, effects: Vec<LeaderEffect>) {
+    fn carry_out(self: &Arc<Self>, state: &mut ReplicaState, mut effects: Vec<LeaderEffect>) {
         let Role::Leader(leader) = &mut state.role else { return };
         let mut gone = None;
-        for effect in effects {
+        for effect in effects.drain(..) {
             match effect {
                 LeaderEffect::Accept { key, from } => {
                     if let Some(send_stream) = leader.subscriber(key)
@@ -257,6 +249,7 @@ impl Partition {
                 }
             }
         }
+        EFFECTS.set(effects);
         if let Some(key) = gone {
             leader.subscribers.retain(|(other, _)| *other != key);
             return self.step_leader(state, LeaderEvent::Unsubscribed { key });

@@ -6,8 +6,8 @@ use raftsman_net::panics::contain;
 use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
 
-use super::reading::COLD_READS_MAX;
 use super::{LeaderRole, Partition, ReplicaState, Role};
+use crate::disk::COLD_READS_MAX;
 use crate::requests::waiters::CommitOutcome;
 use crate::{FetchError, Isolation, ListedOffset, OffsetReader};
 

@@ -1,7 +1,8 @@
 use raftsman_log::{ColdRead, ReadError};
 use raftsman_types::Offset;
 
-use super::{Availability, COLD_READS_MAX, Partition, Role};
+use super::{Availability, Partition, Role};
+use crate::disk::COLD_READS_MAX;
 use crate::metrics::ReplicaMeasures;
 
 /// The committed records from a position on.

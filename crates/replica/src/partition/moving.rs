@@ -12,7 +12,7 @@ use raftsman_types::{MonotonicTime, Offset};
 
 use super::leading::producers_for;
 use super::{Availability, Partition, ReplicaState};
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 use crate::settings::TopicSettings;
 
 /// The longest time that flushed records are not counted as flushed while a copy takes over.
@@ -140,7 +140,7 @@ impl Partition {
         drop(state);
         match read {
             Ok(Ok(read)) => Ok(CopyRead::Records {
-                chunks: read.chunks,
+                chunks: read.chunks.into_vec(),
                 log_start_offset: start,
                 high_watermark,
                 more: read.next_offset < end,

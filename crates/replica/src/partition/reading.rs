@@ -7,12 +7,9 @@ use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 
 use super::serving::Certainty;
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
+use crate::disk::COLD_READS_MAX;
 use crate::requests::waiters::ChangedPartitions;
 use crate::{FetchError, FetchRead, Fetched, Isolation};
-
-/// A read may need an index entry, a batch header and the batches from the disk. If it needs more
-/// than this many reads, the data does not stay in the page cache, and the read waits for the disk.
-pub(crate) const COLD_READS_MAX: usize = 6;
 
 /// The aborted transactions in the records that were read, if the client asked for them.
 type AbortedTransactions = Option<Vec<AbortedTransaction>>;

@@ -1,51 +1,17 @@
+//! What replication streams ask of a replica.
+
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_log::ColdRead;
 use raftsman_metadata::ThrottledSide;
-use raftsman_replication::SubscriptionKey;
+use raftsman_records::Chunks;
+use raftsman_replication::{Durability, LeaderEvent, SubscriptionKey};
 use raftsman_rpc::replica as pb;
-use raftsman_types::{BrokerId, LeaderEpoch, Offset};
+use raftsman_types::{BrokerId, MonotonicTime, Offset, TopicIdPartition};
 
 use super::leading::producers_for;
 use super::{LeaderRole, Partition, Role};
-
-/// A request for the next records of a subscription.
-pub(crate) struct FollowerRead {
-    pub key: SubscriptionKey,
-    pub from: Offset,
-    pub max_bytes: usize,
-    /// Whether the read may wait for the disk. Otherwise missing data is returned as
-    /// [`SendDelay::Cold`].
-    pub may_wait: bool,
-    /// The bytes that the follower's own quota allows; `None` if it has none.
-    pub allowance: Option<u64>,
-    /// Whether records may be sent that no client waits for.
-    pub may_catch_up: bool,
-}
-
-pub(crate) struct FollowerRecords {
-    pub records: Bytes,
-    pub previous_offset: Offset,
-    pub previous_epoch: LeaderEpoch,
-    pub next_offset: Offset,
-    pub high_watermark: Offset,
-    pub log_start_offset: Offset,
-    pub replicated_offset: Offset,
-    pub more: bool,
-    /// Whether no client waits for the follower to have these records.
-    pub can_wait: bool,
-}
-
-/// Why records cannot be sent now, although the log has more.
-pub(crate) enum SendDelay {
-    /// The records have to be read from the disk first.
-    Cold(ColdRead),
-    /// The quota of the follower or of this broker is used up.
-    Throttled,
-    /// The follower has not acknowledged enough of the old records that it was sent.
-    WindowFull,
-}
+use crate::subscriptions::replica::{FollowerRead, FollowerRecords, SendDelay, StreamedReplica};
 
 /// How much may be sent to a follower now.
 struct SendLimit {
@@ -55,9 +21,36 @@ struct SendLimit {
     can_wait: bool,
 }
 
-impl Partition {
-    /// The next records for a follower; `None` if there are none or the subscription is over.
-    pub fn read_for_follower(self: &Arc<Self>, read: &FollowerRead) -> Result<Option<FollowerRecords>, SendDelay> {
+impl StreamedReplica for Partition {
+    fn at(&self) -> TopicIdPartition {
+        self.at
+    }
+
+    fn is_throttled_follower(&self) -> bool {
+        let me = self.core.me();
+        self.core.throttle.is_set(ThrottledSide::Follower)
+            && self.settings.read().throttled_followers.contains(self.at.partition, me)
+            && self.core.image().partition(self.at).is_some_and(|state| !state.isr.contains(&me))
+    }
+
+    fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) -> Offset {
+        let &pb::Ack { written_offset, flushed_offset, log_start_offset, .. } = ack;
+        let mut state = self.state.lock();
+        if matches!(state.role, Role::Leader(_)) {
+            self.step_leader(&mut state, LeaderEvent::Acked { key, written_offset, flushed_offset, log_start_offset });
+        }
+        match state.durability() {
+            Durability::Written => written_offset,
+            Durability::Flushed => flushed_offset,
+        }
+    }
+
+    fn stream_broken(self: &Arc<Self>, key: SubscriptionKey, probed: Option<MonotonicTime>) {
+        let mut state = self.state.lock();
+        self.lose_stream(&mut state, key, probed);
+    }
+
+    fn read_for_follower(self: &Arc<Self>, read: &FollowerRead) -> Result<Option<FollowerRecords>, SendDelay> {
         let &FollowerRead { key, from, may_wait, .. } = read;
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return Ok(None) };
@@ -114,6 +107,21 @@ impl Partition {
         }
     }
 
+    fn waits_for(&self, follower: BrokerId) -> bool {
+        matches!(&self.state.lock().role, Role::Leader(leader) if leader.machine.waits_for(follower, self.core.now()))
+    }
+
+    fn watermarks(&self) -> pb::Watermarks {
+        let state = self.state.lock();
+        pb::Watermarks {
+            high_watermark: state.high_watermark,
+            log_start_offset: state.log.log_start_offset(),
+            replicated_offset: state.replicated_offset(),
+        }
+    }
+}
+
+impl Partition {
     fn limit(&self, leader: &LeaderRole, read: &FollowerRead) -> Result<SendLimit, SendDelay> {
         let now = self.core.now();
         if leader.machine.waits_for(read.key.broker, now) {
@@ -137,25 +145,10 @@ impl Partition {
             max_bytes => Ok(SendLimit { max_bytes, counts, can_wait }),
         }
     }
-
-    /// Whether acks depend on a follower.
-    pub fn waits_for(&self, follower: BrokerId) -> bool {
-        matches!(&self.state.lock().role, Role::Leader(leader) if leader.machine.waits_for(follower, self.core.now()))
-    }
-
-    /// The high watermark and the log start, for a follower that has all records.
-    pub fn watermarks(&self) -> pb::Watermarks {
-        let state = self.state.lock();
-        pb::Watermarks {
-            high_watermark: state.high_watermark,
-            log_start_offset: state.log.log_start_offset(),
-            replicated_offset: state.replicated_offset(),
-        }
-    }
 }
 
 /// Joins chunks into one. A single chunk is not copied.
-fn join(mut chunks: Vec<Bytes>) -> Bytes {
+fn join(mut chunks: Chunks) -> Bytes {
     match chunks.len() {
         0 => Bytes::new(),
         1 => chunks.swap_remove(0),

@@ -81,13 +81,6 @@ impl Partition {
         }
     }
 
-    /// Handles a follower's broken stream. The follower may still follow this leader and open
-    /// another stream.
-    pub fn stream_broken(self: &Arc<Self>, key: SubscriptionKey, probed: Option<MonotonicTime>) {
-        let mut state = self.state.lock();
-        self.lose_stream(&mut state, key, probed);
-    }
-
     /// Closes a follower's earlier streams when it subscribes on a new one. This broker may not
     /// have noticed that they broke.
     pub(super) fn lose_earlier_streams(self: &Arc<Self>, state: &mut ReplicaState, newer: SubscriptionKey) {
@@ -102,7 +95,12 @@ impl Partition {
         }
     }
 
-    fn lose_stream(self: &Arc<Self>, state: &mut ReplicaState, key: SubscriptionKey, probed: Option<MonotonicTime>) {
+    pub(super) fn lose_stream(
+        self: &Arc<Self>,
+        state: &mut ReplicaState,
+        key: SubscriptionKey,
+        probed: Option<MonotonicTime>,
+    ) {
         if let Role::Leader(leader) = &mut state.role {
             leader.subscribers.retain(|(other, _)| *other != key);
             self.step_leader(state, LeaderEvent::StreamBroken { key, probed });

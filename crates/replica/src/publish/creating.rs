@@ -12,7 +12,7 @@ use raftsman_types::{Offset, TopicIdPartition, TopicPartition};
 use crate::ReplicaManager;
 use crate::disk::recorded_directory;
 use crate::partition::Partition;
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
 
 impl ReplicaManager {

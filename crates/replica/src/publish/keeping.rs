@@ -19,7 +19,7 @@ use crate::disk::kept::give_up;
 use crate::disk::log_sync_error;
 use crate::incidents::Incident;
 use crate::partition::Partition;
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
 
 impl ReplicaManager {

@@ -23,8 +23,8 @@ use crate::ReplicaManager;
 use crate::disk::recorded_directory;
 use crate::incidents::{Incident, REPLICA_UNCONFIRMED};
 use crate::manager::PublishState;
-use crate::partition::fetch_stream::LeaderAddress;
 use crate::settings::CurrentImage;
+use crate::subscriptions::fetch_state::LeaderAddress;
 
 impl ReplicaManager {
     /// Applies a change of the metadata: replicas are created or deleted, and start to lead or to
@@ -118,8 +118,9 @@ impl ReplicaManager {
     fn update_leader_addresses(&self, delta: &MetadataDelta, image: &MetadataImage) {
         let streams = self.inner.streams.lock();
         for broker in &delta.brokers {
-            if let (Some(stream), Some(address)) = (streams.get(broker), address_of(image, *broker)) {
-                stream.set_address(address);
+            let Some(address) = address_of(image, *broker) else { continue };
+            for (_, stream) in streams.range((*broker, 0)..=(*broker, usize::MAX)) {
+                stream.set_address(address.clone());
             }
         }
     }
@@ -185,7 +186,7 @@ impl ReplicaManager {
                 }
             }
             Some(leader) => {
-                let stream = self.inner.stream(leader);
+                let stream = self.inner.stream(leader, at);
                 if let Some(address) = address_of(image, leader) {
                     stream.set_address(address);
                 }

@@ -11,7 +11,7 @@ use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use crate::incidents::{Incident, UNKNOWN_TOPIC};
 use crate::partition::Partition;
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
 use crate::{ReplicaManager, ReplicaRole};
 

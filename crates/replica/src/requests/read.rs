@@ -1,5 +1,6 @@
 use bytes::Bytes;
 use raftsman_log::AbortedTransaction;
+use raftsman_records::Chunks;
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 /// Which records a consumer may read (KIP-98).
@@ -53,7 +54,7 @@ pub struct FetchRead {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fetched {
     /// The bytes of the batches, in order.
-    pub chunks: Vec<Bytes>,
+    pub chunks: Chunks,
     /// The offset after the last batch; the requested offset if there is none.
     pub next_offset: Offset,
     pub high_watermark: Offset,

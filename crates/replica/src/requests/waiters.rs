@@ -6,7 +6,7 @@ use raftsman_types::Offset;
 use tokio::sync::{Notify, oneshot};
 
 use crate::AppendError;
-use crate::wakes::wake_soon;
+use crate::wakes::{run_soon, wake_soon};
 
 /// The answer to a request that waits for a commit.
 pub(crate) type CommitOutcome = Result<(), AppendError>;
@@ -42,7 +42,7 @@ impl CommitWaiters {
         {
             if let Some((_, waiter)) = self.waiting.pop_front() {
                 // The receiver is gone if the request's deadline has passed.
-                wake_soon(move || drop(waiter.send(Ok(()))));
+                run_soon(move || drop(waiter.send(Ok(()))));
             }
         }
     }
@@ -69,8 +69,7 @@ impl ChangedPartitions {
         if self.partitions.lock().insert(partition) {
             // A reader that is not waiting keeps the notification and returns at once from its next
             // wait.
-            let changed = Arc::clone(self);
-            wake_soon(move || changed.signal.notify_one());
+            wake_soon(self, |changed| changed.signal.notify_one());
         }
     }
 

@@ -17,7 +17,7 @@ use crate::ReplicaManager;
 use crate::disk::recorded_directory;
 use crate::incidents::Incident;
 use crate::partition::Partition;
-use crate::partition::directory::Directory;
+use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
 
 enum Candidate {

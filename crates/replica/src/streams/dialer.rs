@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 
 use futures::Stream;
 use raftsman_rpc::replica as pb;
-use raftsman_rpc::replica::replication_client::ReplicationClient;
+use raftsman_rpc::replication::{LeaderFrameReader, replicate};
 use raftsman_types::{Backoff, MonotonicTime};
 use tonic::Status;
 
-use crate::partition::core::Core;
-use crate::partition::fetch_stream::{FetchStream, LeaderAddress};
+use crate::partition::core::{Core, FetchStream};
 use crate::streams::follower_connection::{FollowerConnection, FollowerFrames};
+use crate::subscriptions::fetch_state::LeaderAddress;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);
@@ -108,11 +108,7 @@ async fn until(core: &Core, at: Option<MonotonicTime>) {
     }
 }
 
-async fn connect(
-    core: &Core,
-    address: &LeaderAddress,
-    frames: Frames,
-) -> Result<tonic::Streaming<pb::LeaderFrame>, StreamEnd> {
+async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result<LeaderFrameReader, StreamEnd> {
     let host_port = raftsman_net::join_host_port(&address.host, address.port);
     let broken = |error: &(dyn std::error::Error + 'static)| StreamEnd::Broken(raftsman_net::root_cause(error));
     let channel = raftsman_net::endpoint(&host_port)
@@ -125,10 +121,9 @@ async fn connect(
         .map_err(|e| broken(&e))?;
     // Batches are not split: the last one in a frame may be as large as the largest batch.
     let frame_bytes_max = core.config.frame_bytes + core.config.batch_bytes_max + FRAME_OVERHEAD_BYTES_MAX;
-    let mut client = ReplicationClient::new(channel).max_decoding_message_size(frame_bytes_max);
-    let replied = tokio::time::timeout(CONNECT_TIMEOUT, client.replicate(frames)).await;
+    let replied = tokio::time::timeout(CONNECT_TIMEOUT, replicate(channel, frames, frame_bytes_max)).await;
     match replied {
-        Ok(Ok(response)) => Ok(response.into_inner()),
+        Ok(Ok(incoming)) => Ok(incoming),
         Ok(Err(status)) => Err(ended(status)),
         Err(_) => Err(StreamEnd::Broken("it did not respond in time".to_owned())),
     }

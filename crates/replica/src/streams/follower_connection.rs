@@ -8,8 +8,7 @@ use raftsman_rpc::replica as pb;
 use raftsman_types::{MonotonicTime, TopicIdPartition};
 
 use crate::partition::Partition;
-use crate::partition::core::Core;
-use crate::partition::fetch_stream::FetchStream;
+use crate::partition::core::{Core, FetchStream};
 use crate::wakes::HeldWakes;
 
 /// The interval between checks of followers that wait for time to pass.

@@ -7,7 +7,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, TopicId, Top
 use tonic::Status;
 
 use crate::ReplicaManager;
-use crate::partition::send_stream::SendStream;
+use crate::partition::core::SendStream;
 use crate::wakes::HeldWakes;
 
 /// A leader's end of one follower's connection, without the transport: frames go in and come out.
@@ -25,6 +25,7 @@ impl LeaderConnection {
         let hello = check_hello(manager, first.hello.take())?;
         let send_stream =
             SendStream::new(manager.core(), BrokerId(hello.broker_id), BrokerEpoch(hello.broker_epoch), hello.stream);
+        manager.core().followers.add(&send_stream);
         manager.core().connection_opened(send_stream.follower);
         let connection = LeaderConnection { manager: manager.clone(), send_stream };
         connection.receive(first);

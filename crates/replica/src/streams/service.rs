@@ -8,15 +8,13 @@ use raftsman_metadata::Authorizer;
 use raftsman_net::runtime::boxed;
 use raftsman_rpc::Authorized;
 use raftsman_rpc::replica as pb;
-use raftsman_rpc::replica::replication_server::{Replication, ReplicationServer};
+use raftsman_rpc::replica::replication_server::Replication;
+use raftsman_rpc::replication::Server;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::ReplicaManager;
 use crate::consumer_lag::{positions_from_pb, reply_to_pb};
 use crate::streams::leader_connection::{LeaderConnection, LeaderFrames};
-
-/// The largest frame that a follower may send. It has positions and acks, but no records.
-const FOLLOWER_FRAME_BYTES_MAX: usize = 4 << 20;
 
 /// The gRPC service for followers. Add [`server`](ReplicationService::server) to the router of the
 /// inter-broker listener.
@@ -33,14 +31,11 @@ impl ReplicaManager {
 }
 
 impl ReplicationService {
-    /// The service with its size limits set. The HTTP/2 server needs stream and connection windows
+    /// The service with its authorization check. The HTTP/2 server needs stream and connection windows
     /// of at least 1 MiB, for the acks of many partitions.
-    pub fn server(self, authorizer: Authorizer) -> Authorized<ReplicationServer<ReplicationService>> {
+    pub fn server(self, authorizer: Authorizer) -> Authorized<Server<ReplicationService>> {
         let manager = self.manager.clone();
-        let server = ReplicationServer::new(self)
-            .max_decoding_message_size(FOLLOWER_FRAME_BYTES_MAX)
-            .max_encoding_message_size(usize::MAX);
-        Authorized::new(server, authorizer, move || manager.inner.core.image())
+        Authorized::new(Server(self), authorizer, move || manager.inner.core.image())
     }
 }
 

@@ -9,6 +9,7 @@ mod deleting;
 mod duplicates;
 mod failed_directories;
 mod faults;
+mod fetchers;
 mod full_disk;
 mod journal;
 mod metadata_changes;

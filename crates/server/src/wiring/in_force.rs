@@ -5,6 +5,7 @@ use raftsman_config::{Endpoint, ServerConfig, join_host_port};
 use raftsman_settings::node;
 
 use super::share_groups::{min_insync_replicas, replication_factor};
+use crate::network::{Machine, replica_fetchers};
 
 /// The values that DescribeConfigs has to return for settings whose value in force is neither the
 /// one in the file nor the default, but derived from the machine, from other settings or from a
@@ -47,7 +48,9 @@ pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeM
         (node::METADATA_LOG_DIR.name(), config.metadata_log_dir.display().to_string()),
     ];
     let derived = unless_given.into_iter().filter(|(name, _)| config.settings.keys().all(|(given, _)| given != *name));
-    always.into_iter().chain(share_topic).chain(derived).collect()
+    let fetchers = replica_fetchers(&config.settings, Machine::detect());
+    let fetchers = fetchers.map(|count| (node::NUM_REPLICA_FETCHERS.name(), count.to_string()));
+    always.into_iter().chain(share_topic).chain(fetchers).chain(derived).collect()
 }
 
 fn list(entries: impl Iterator<Item = String>) -> String {

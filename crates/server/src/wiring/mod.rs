@@ -25,7 +25,7 @@ use self::share_groups::share_groups;
 use self::streams_groups::streams_groups;
 use crate::directories::Directories;
 use crate::logging;
-use crate::network::{Machine, controller_listener, network};
+use crate::network::{Machine, controller_listener, network, replica_fetchers};
 use crate::node_security::NodeSecurity;
 use crate::users::{initial_users, token_key};
 
@@ -80,6 +80,7 @@ pub(crate) fn broker_config(
             .is_some_and(|class| class.trim().ends_with(NEAREST)),
         fetch_sessions_max: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
         quota_window: quota_window(settings, node::QUOTA_WINDOW_NUM, node::QUOTA_WINDOW_SIZE_SECONDS)?,
+        fetchers: replica_fetchers(settings, Machine::detect())?,
         recovery_threads: settings.number(node::NUM_RECOVERY_THREADS_PER_DATA_DIR)?,
         catch_up_bytes: settings.number(node::REPLICA_FETCH_MAX_BYTES)?,
         log_retention_check_interval: interval(settings, node::LOG_RETENTION_CHECK_INTERVAL_MS),

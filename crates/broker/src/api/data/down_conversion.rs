@@ -64,13 +64,13 @@ pub(crate) async fn convert(
         let next = ctx.state.replicas.fetched(at, read).await.map_err(|error| error.error_code())?;
         (fetched.chunks, fetched.next_offset) = (next.chunks, next.next_offset);
     }
-    fetched.chunks = vec![converter.into_bytes()];
+    fetched.chunks = [converter.into_bytes()].into();
     Ok(fetched)
 }
 
 /// The answer ends where a batch cannot be converted. That is only an error if the answer would be
 /// empty.
-fn push(converter: &mut DownConverter, chunks: Vec<Bytes>) -> Result<(), ErrorCode> {
+fn push(converter: &mut DownConverter, chunks: impl IntoIterator<Item = Bytes>) -> Result<(), ErrorCode> {
     for chunk in chunks {
         for batch in split_batches(chunk, false) {
             let pushed = batch.map_err(|error| error.error_code()).and_then(|batch| {

@@ -44,7 +44,9 @@ pub(crate) struct Partitions {
 impl Partitions {
     /// All partitions of a request. Each is due.
     pub fn new(topics: Vec<FetchTopic>, version: i16) -> Partitions {
-        let mut partitions = Partitions::default();
+        let count = topics.iter().map(|topic| topic.partitions.len()).sum();
+        let mut partitions =
+            Partitions { wanted: Vec::with_capacity(count), due: VecDeque::with_capacity(count), ..Default::default() };
         for (topic, partition) in each(topics, version) {
             partitions.add(topic, partition);
         }

@@ -165,7 +165,7 @@ impl CoordinatorLog for FakeLog {
         let inner = self.inner.lock();
         // One batch at a time, so that every load takes several reads.
         let found = inner.batches.iter().position(|(base, _)| *base >= from).filter(|_| from < high_watermark);
-        let chunks: Vec<Bytes> = found.map(|index| inner.batches[index].1.clone()).into_iter().collect();
+        let chunks: raftsman_records::Chunks = found.map(|index| inner.batches[index].1.clone()).into_iter().collect();
         let next = found.and_then(|index| inner.batches.get(index + 1)).map_or(inner.end, |(base, _)| *base);
         Ok(Fetched { chunks, next_offset: next, high_watermark, ..Fetched::default() })
     }

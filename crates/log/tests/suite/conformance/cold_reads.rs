@@ -42,7 +42,7 @@ fn cold_reads_are_returned_until_everything_is_in_memory() {
     }
     assert!(rig.log.read_without_waiting(91, 1, Offset::MAX, true).is_err(), "past the end");
     rig.fs.make_cold(true);
-    assert_eq!(read(&rig.log, 90), (0, Some(ReadData { chunks: Vec::new(), next_offset: 90 })));
+    assert_eq!(read(&rig.log, 90), (0, Some(ReadData { next_offset: 90, ..ReadData::default() })));
 }
 
 #[test]
@@ -150,4 +150,21 @@ fn real_files_outside_the_page_cache_can_be_read() {
         Some(data) => assert_eq!(data, expected),
         None => assert_eq!(loads, 0, "the file system reports either all or nothing"),
     }
+}
+
+#[test]
+fn a_sequential_reader_needs_no_index_but_still_detects_corruption() {
+    let mut rig = Rig::new(LogConfig { segment_bytes: 1 << 20, ..small_segments() });
+    rig.append_batches(30, 3);
+    let end_of_batch = rig.log.read(0, 1 << 20, 42, true).unwrap().len();
+    rig.restart();
+    let next = |from| rig.log.read(from, 1, Offset::MAX, true).map(|data| data.next_offset);
+    assert_eq!((next(30).unwrap(), next(60).unwrap()), (33, 63));
+    rig.replace("00000000000000000000.index", &[]);
+    assert!(next(45).is_err(), "a new reader needs the index");
+    assert_eq!([33, 63, 36, 66].map(|from| next(from).unwrap()), [36, 66, 39, 69]);
+    let mut content = rig.content("00000000000000000000.log");
+    content[end_of_batch - 2] ^= 1;
+    rig.replace("00000000000000000000.log", &content);
+    assert!(matches!(next(39), Err(ReadError::Damaged { .. })));
 }

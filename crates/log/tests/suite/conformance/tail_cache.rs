@@ -133,3 +133,14 @@ fn limits_hold_in_memory_as_on_disk() {
         assert_eq!(rig.log.read(12, 100, Offset::MAX, true).expect("the end").next_offset, 12);
     }
 }
+
+#[test]
+fn small_batches_of_a_busy_log_share_their_memory() {
+    let mut rig = cached(1 << 20);
+    let appends = Vec::from_iter((0..2_000).map(|seed| rig.append(batch(1, seed), 0).bytes));
+    let buffers =
+        |appends: &[Bytes]| 1 + appends.windows(2).filter(|two| two[0].as_ptr_range().end != two[1].as_ptr()).count();
+    assert_eq!(buffers(&appends[..20]), 20, "a quiet log reserves nothing");
+    assert!(buffers(&appends[1_000..]) < 20);
+    assert_eq!(rig.content("00000000000000000000.log"), appends.concat());
+}

@@ -18,7 +18,8 @@ settings! {
     EARLY_START_LISTENERS: List = "early.start.listeners", LIST, none, AtStart, Idle;
         "Listeners that open before the authorizer is ready."
     NUM_NETWORK_THREADS: i32 = "num.network.threads", int(1), "3", Running, Live;
-        "Threads that handle connections and process requests. The default is capped at the number of CPU cores."
+        "Threads that handle connections and process requests. The default is raised to twice \
+         num.replica.fetchers, and capped at the number of CPU cores."
     MAX_CONNECTIONS: i32 = "max.connections", int(0), "2147483647", Running, Live;
         "Maximum client connections across all listeners, capped at half the open file limit. \
          listener.name.NAME.max.connections adds a per-listener limit."

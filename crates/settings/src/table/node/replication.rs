@@ -7,8 +7,9 @@ settings! {
     REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS: i64 = "replica.high.watermark.checkpoint.interval.ms",
         LONG, "5000", AtStart, Live;
         "Interval between high watermark checkpoints. At least 50."
-    NUM_REPLICA_FETCHERS: i32 = "num.replica.fetchers", int(1), "1", NotYet, Idle;
-        "Replica fetcher threads per source broker."
+    NUM_REPLICA_FETCHERS: i32 = "num.replica.fetchers", int(1), "1", NotYet, Live;
+        "Replication streams from each leader, at most 16. By default there is one for every four CPU cores, from \
+         1 to 8."
     NUM_REPLICA_ALTER_LOG_DIRS_THREADS: i32 = "num.replica.alter.log.dirs.threads", INT, none, AtStart, Live;
         "Threads that move replicas between log directories. Defaults to the number of directories."
     REPLICA_FETCH_BACKOFF_MS: i32 = "replica.fetch.backoff.ms", int(0), "1000", AtStart, Idle;

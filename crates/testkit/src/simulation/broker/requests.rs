@@ -157,7 +157,7 @@ impl BrokerProcess {
             isolation: if committed_only { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
         };
         let fetched = self.replicas.manager().fetch(at, read).map_err(|error| error.error_code())?;
-        Ok(FetchedData { chunks: fetched.chunks, aborted: fetched.aborted.unwrap_or_default() })
+        Ok(FetchedData { chunks: fetched.chunks.into_vec(), aborted: fetched.aborted.unwrap_or_default() })
     }
 
     /// Appends a batch and answers, at once or when it is committed. `status` is that of its

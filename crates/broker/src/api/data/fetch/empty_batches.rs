@@ -3,7 +3,7 @@
 //! a response that has nothing else.
 
 use bytes::Bytes;
-use raftsman_records::BatchHeader;
+use raftsman_records::{BatchHeader, Chunks};
 use raftsman_replica::{FetchError, FetchRead, Fetched, ReplicaManager};
 use raftsman_types::TopicIdPartition;
 
@@ -32,7 +32,8 @@ pub(super) async fn fetch_records(
 }
 
 /// Removes the empty batches without copying the others, and returns the last of them.
-fn remove_empty(chunks: &mut Vec<Bytes>) -> Option<Bytes> {
+fn remove_empty(chunks: &mut Chunks) -> Option<Bytes> {
+    chunks.iter().find_map(|chunk| first_empty(chunk))?;
     let mut last_empty = None;
     for mut chunk in std::mem::take(chunks) {
         while let Some((position, size)) = first_empty(&chunk) {

@@ -19,12 +19,14 @@ const ENDPOINTS_FROM: i16 = 16;
 pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, answers: PartitionReads, version: i16) -> FetchResponse {
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, version >= LEADER_HINTS_FROM);
-    let is_incremental = fetch.is_incremental();
+    let (is_incremental, is_kept) = (fetch.is_incremental(), fetch.is_kept());
     let partitions = &mut fetch.session.partitions;
-    partitions.rotate(answers.len(), |number| {
-        let result = answers.get(&number).map(|answer| &answer.result);
-        matches!(result, Some(Ok(fetched)) if fetched.bytes() > 0)
-    });
+    if is_kept {
+        partitions.rotate(answers.len(), |number| {
+            let result = answers.get(&number).map(|answer| &answer.result);
+            matches!(result, Some(Ok(fetched)) if fetched.bytes() > 0)
+        });
+    }
     let mut responses: Vec<FetchableTopicResponse> = Vec::new();
     for (number, answer) in answers {
         let is_new = partitions.tell(number, &answer.result) || answer.nearest.is_some();

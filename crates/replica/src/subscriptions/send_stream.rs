@@ -11,10 +11,10 @@ use raftsman_rpc::replica as pb;
 use raftsman_rpc::replica::subscription_state::State as Answer;
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, Offset};
 
+use super::replica::{FollowerRead, SendDelay, StreamOwner, StreamedReplica, TicksStreams};
+use super::send_state::{ReadySubscription, SendStreamState, Subscription};
 use crate::contact::heartbeats::{from_micros, micros};
-use crate::partition::core::Core;
-use crate::partition::send_state::{ReadySubscription, SendStreamState, Subscription};
-use crate::partition::{COLD_READS_MAX, FollowerRead, Partition, SendDelay};
+use crate::disk::COLD_READS_MAX;
 use crate::wakes::wake_soon;
 
 /// The most answers in one frame.
@@ -32,13 +32,13 @@ const PIECES_MAX: usize = 1000;
 /// Partitions note here that there is something to send and wake the stream's task, which builds
 /// the frames. Records are not copied before the follower's credit and the transport have room for
 /// them.
-pub(crate) struct SendStream {
+pub(crate) struct SendStream<O: StreamOwner> {
     pub follower: BrokerId,
     pub broker_epoch: BrokerEpoch,
     /// The number that the follower gave the stream.
     pub stream: u64,
-    core: Arc<Core>,
-    state: Mutex<SendStreamState>,
+    owner: Arc<O>,
+    state: Mutex<SendStreamState<O::Replica>>,
     waker: AtomicWaker,
     housekeeping_queued: AtomicBool,
     /// The send time of the last probe that the follower has answered, in microseconds; 0 for none.
@@ -50,20 +50,18 @@ fn producers_in(answer: &pb::SubscriptionState) -> usize {
     if let Some(Answer::Refused(refused)) = &answer.state { refused.producers.len() } else { 0 }
 }
 
-impl SendStream {
-    pub fn new(core: &Arc<Core>, follower: BrokerId, broker_epoch: BrokerEpoch, stream: u64) -> Arc<SendStream> {
-        let send_stream = Arc::new(SendStream {
-            core: Arc::clone(core),
+impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
+    pub fn new(owner: &Arc<O>, follower: BrokerId, broker_epoch: BrokerEpoch, stream: u64) -> Arc<Self> {
+        Arc::new(SendStream {
+            owner: Arc::clone(owner),
             follower,
             broker_epoch,
             stream,
-            state: Mutex::new(SendStreamState::new(core.config.catch_up_bytes)),
+            state: Mutex::new(SendStreamState::new(owner.config().catch_up_bytes)),
             waker: AtomicWaker::new(),
             housekeeping_queued: AtomicBool::new(false),
             probed: AtomicU64::new(0),
-        });
-        core.followers.add(&send_stream);
-        send_stream
+        })
     }
 
     pub fn key(&self, subscription: u32) -> SubscriptionKey {
@@ -73,7 +71,7 @@ impl SendStream {
     /// Starts to send a partition's records from an offset on. Returns false if the stream is
     /// already closed: then the caller has to end the subscription.
     #[must_use]
-    pub fn accept(&self, subscription: u32, partition: &Arc<Partition>, from: Offset) -> bool {
+    pub fn accept(&self, subscription: u32, partition: &Arc<O::Replica>, from: Offset) -> bool {
         let mut state = self.state.lock();
         if state.closed {
             return false;
@@ -88,7 +86,7 @@ impl SendStream {
         state.stale.push(subscription);
         state.tell_stale = true;
         // Without a controller the leader needs its followers' confirmation soon.
-        state.probe_requested |= self.core.contact.is_stale(self.core.now());
+        state.probe_requested |= self.owner.is_contact_stale();
         drop(state);
         self.waker.wake();
         true
@@ -104,7 +102,7 @@ impl SendStream {
     /// subscriptions that it no longer follows.
     pub fn probe_answered(&self, probe: u64) {
         // A probe cannot have been sent in the future, whatever the follower claims.
-        self.probed.fetch_max(probe.min(micros(self.core.now())), Ordering::AcqRel);
+        self.probed.fetch_max(probe.min(micros(self.owner.now())), Ordering::AcqRel);
     }
 
     /// The send time of the last probe that the follower has answered.
@@ -161,7 +159,7 @@ impl SendStream {
     }
 
     /// The subscription's partition, if it still exists.
-    pub fn partition(&self, subscription: u32) -> Option<Arc<Partition>> {
+    pub fn partition(&self, subscription: u32) -> Option<Arc<O::Replica>> {
         self.state.lock().subscriptions.get(&subscription).map(|s| Arc::clone(&s.partition))
     }
 
@@ -177,8 +175,7 @@ impl SendStream {
             return;
         }
         drop(state);
-        let stream = Arc::clone(self);
-        wake_soon(move || stream.waker.wake());
+        wake_soon(self, |stream| stream.waker.wake());
     }
 
     /// Passes an ack on to its partition. It makes room for old records, and it may bring the
@@ -214,7 +211,7 @@ impl SendStream {
 
     fn ask_for_tick(self: &Arc<Self>) {
         if !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
-            self.core.housekeeping.send_stream(Arc::clone(self));
+            self.owner.tick_later(Arc::clone(self));
         }
     }
 
@@ -224,7 +221,7 @@ impl SendStream {
         self.housekeeping_queued.store(false, Ordering::Release);
         let mut state = self.state.lock();
         let SendStreamState { ready, catch_up, .. } = &mut *state;
-        ready.extend(catch_up.tick(self.core.now()));
+        ready.extend(catch_up.tick(self.owner.now()));
         state.tell_stale = true;
         state.requeue_throttled();
         drop(state);
@@ -318,12 +315,13 @@ impl SendStream {
         }
         state.answer_bytes -= bytes;
         if std::mem::take(&mut state.probe_requested) {
-            frame.probe = micros(self.core.now()).max(1);
+            frame.probe = micros(self.owner.now()).max(1);
         }
         !state.closed
     }
 
     fn take_data(self: &Arc<Self>, frame: &mut pb::LeaderFrame, frame_bytes: usize) {
+        frame.data.reserve(self.state.lock().ready.len().min(PIECES_MAX));
         let mut bytes = 0;
         while bytes < frame_bytes && frame.data.len() < PIECES_MAX {
             let Some(ready) = self.state.lock().next_ready() else { break };
@@ -349,7 +347,7 @@ impl SendStream {
                 }
             };
             bytes += piece.records.len();
-            self.state.lock().sent(subscription, &piece, || self.core.now());
+            self.state.lock().sent(subscription, &piece, || self.owner.now());
             frame.data.push(pb::Data {
                 subscription,
                 previous_offset: piece.previous_offset,
@@ -404,8 +402,9 @@ impl SendStream {
             return;
         }
         let mut due = Vec::new();
-        for subscription in std::mem::take(&mut state.stale) {
-            if let Some(entry) = state.subscriptions.get_mut(&subscription)
+        let SendStreamState { stale, subscriptions, .. } = &mut *state;
+        for subscription in stale.drain(..) {
+            if let Some(entry) = subscriptions.get_mut(&subscription)
                 && std::mem::take(&mut entry.stale)
             {
                 due.push((subscription, Arc::clone(&entry.partition)));

@@ -7,11 +7,10 @@ use raftsman_replication::CatchUpWindow;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{MonotonicTime, Offset};
 
-use super::Partition;
-use super::sending::FollowerRecords;
+use super::replica::FollowerRecords;
 
-pub(super) struct SendStreamState {
-    pub subscriptions: BTreeMap<u32, Subscription>,
+pub(super) struct SendStreamState<R> {
+    pub subscriptions: BTreeMap<u32, Subscription<R>>,
     /// Subscriptions with records to send, in order.
     pub ready: VecDeque<u32>,
     /// Subscriptions with records to send that wait for a quota. They are checked again at the next
@@ -35,8 +34,8 @@ pub(super) struct SendStreamState {
     pub closed: bool,
 }
 
-pub(super) struct Subscription {
-    pub partition: Arc<Partition>,
+pub(super) struct Subscription<R> {
+    pub partition: Arc<R>,
     pub next_offset: Offset,
     /// Whether the subscription is in `ready` or will return there, once its next records are in
     /// memory, or a quota or the catch-up window allows them.
@@ -49,17 +48,17 @@ pub(super) struct Subscription {
 }
 
 /// The subscription whose records are sent next.
-pub(super) struct ReadySubscription {
+pub(super) struct ReadySubscription<R> {
     pub subscription: u32,
-    pub partition: Arc<Partition>,
+    pub partition: Arc<R>,
     pub from: Offset,
     pub cold_reads: usize,
     pub allowance: Option<u64>,
     pub may_catch_up: bool,
 }
 
-impl SendStreamState {
-    pub fn new(catch_up_bytes: usize) -> SendStreamState {
+impl<R> SendStreamState<R> {
+    pub fn new(catch_up_bytes: usize) -> SendStreamState<R> {
         SendStreamState {
             subscriptions: BTreeMap::new(),
             ready: VecDeque::new(),
@@ -77,7 +76,7 @@ impl SendStreamState {
     }
 
     /// New records go before old ones.
-    pub fn next_ready(&mut self) -> Option<ReadySubscription> {
+    pub fn next_ready(&mut self) -> Option<ReadySubscription<R>> {
         while self.credit > 0 {
             let subscription = self.ready.pop_front().or_else(|| self.catch_up.next_waiting())?;
             if let Some(entry) = self.subscriptions.get_mut(&subscription) {

@@ -1,4 +1,3 @@
-use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
@@ -6,31 +5,20 @@ use std::task::{Context, Poll};
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 use raftsman_metadata::ThrottledSide;
-use raftsman_replication::Allowances;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::Notify;
 
-use crate::partition::Partition;
-use crate::partition::core::Core;
+use super::fetch_state::{FetchStreamState, LeaderAddress};
+use super::replica::{StreamOwner, StreamedReplica, TicksStreams};
 use crate::wakes::wake_soon;
-
-/// The most subscriptions, and the most acks, in one frame.
-const PER_FRAME_MAX: usize = 1000;
-
-/// The inter-broker address of a leader.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct LeaderAddress {
-    pub host: Arc<str>,
-    pub port: u16,
-}
 
 /// The follower's side of the stream to one leader: the partitions that follow over it, and what
 /// has to be sent.
-pub(crate) struct FetchStream {
+pub(crate) struct FetchStream<O: StreamOwner> {
     pub leader: BrokerId,
-    core: Arc<Core>,
-    state: Mutex<FetchStreamState>,
+    owner: Arc<O>,
+    state: Mutex<FetchStreamState<O::Replica>>,
     /// Wakes the task that sends frames.
     waker: AtomicWaker,
     /// Wakes the stream's task when its address or its partitions have changed.
@@ -38,39 +26,11 @@ pub(crate) struct FetchStream {
     housekeeping_queued: AtomicBool,
 }
 
-#[derive(Default)]
-struct FetchStreamState {
-    address: Option<LeaderAddress>,
-    /// All partitions that follow this leader.
-    partitions: BTreeMap<TopicIdPartition, Arc<Partition>>,
-    connected: bool,
-    /// Increases whenever the current connection must be closed.
-    generation: u64,
-    next_subscription: u32,
-    by_subscription: HashMap<u32, Arc<Partition>>,
-    by_partition: HashMap<TopicIdPartition, u32>,
-    hello: Option<pb::Hello>,
-    subscribe: Vec<pb::Subscribe>,
-    unsubscribe: Vec<u32>,
-    acks: BTreeMap<u32, pb::Ack>,
-    without_room: Vec<u32>,
-    throttled: Allowances,
-    /// Allowances that the leader has not been told yet.
-    allowances: BTreeMap<u32, pb::Allowance>,
-    /// The value of `Throttle::follower_rate_changes` when the current allowances were given.
-    rate_changes: u64,
-    /// The leader's last probe, until it is answered.
-    probe: Option<u64>,
-    /// Bytes that were processed and not yet returned to the leader as credit.
-    credit: u32,
-    stopped: bool,
-}
-
-impl FetchStream {
-    pub fn new(core: &Arc<Core>, leader: BrokerId) -> Arc<FetchStream> {
+impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
+    pub fn new(owner: &Arc<O>, leader: BrokerId) -> Arc<Self> {
         Arc::new(FetchStream {
             leader,
-            core: Arc::clone(core),
+            owner: Arc::clone(owner),
             state: Mutex::default(),
             waker: AtomicWaker::new(),
             changed: Notify::new(),
@@ -109,12 +69,12 @@ impl FetchStream {
     }
 
     /// Adds a partition. Returns whether it can subscribe at once.
-    pub fn add(&self, partition: &Arc<Partition>) -> bool {
+    pub fn add(&self, partition: &Arc<O::Replica>) -> bool {
         let mut state = self.state.lock();
         if state.stopped {
             return false;
         }
-        state.partitions.insert(partition.at, Arc::clone(partition));
+        state.partitions.insert(partition.at(), Arc::clone(partition));
         let connected = state.connected;
         drop(state);
         if !connected {
@@ -140,13 +100,13 @@ impl FetchStream {
     /// Queues a subscription and returns its number. It replaces the partition's earlier one.
     pub fn subscribe(
         self: &Arc<Self>,
-        partition: &Arc<Partition>,
+        partition: &Arc<O::Replica>,
         leader_epoch: LeaderEpoch,
         (log_end_offset, last_epoch, flushed_offset): (Offset, LeaderEpoch, Offset),
         log_start_offset: Offset,
         last_batch: Option<pb::BatchIdentity>,
     ) -> u32 {
-        let at = partition.at;
+        let at = partition.at();
         let throttled = partition.is_throttled_follower();
         let mut state = self.state.lock();
         let subscription = state.next_subscription;
@@ -186,14 +146,13 @@ impl FetchStream {
         }
         state.acks.insert(ack.subscription, ack);
         drop(state);
-        let stream = Arc::clone(self);
-        wake_soon(move || stream.waker.wake());
+        wake_soon(self, |stream| stream.waker.wake());
     }
 
     /// Ends a subscription because this broker's disk is full.
     pub fn report_disk_full(&self, subscription: u32) {
         let mut state = self.state.lock();
-        let Some(at) = state.by_subscription.get(&subscription).filter(|_| state.connected).map(|p| p.at) else {
+        let Some(at) = state.by_subscription.get(&subscription).filter(|_| state.connected).map(|p| p.at()) else {
             return;
         };
         state.by_partition.remove(&at);
@@ -205,7 +164,7 @@ impl FetchStream {
 
     /// Returns the partition for received records, if the subscription still exists. Counts the
     /// bytes against this broker's quota if the partition is throttled.
-    pub fn records_received(self: &Arc<Self>, subscription: u32, bytes: usize) -> Option<Arc<Partition>> {
+    pub fn records_received(self: &Arc<Self>, subscription: u32, bytes: usize) -> Option<Arc<O::Replica>> {
         let mut state = self.state.lock();
         let partition = state.by_subscription.get(&subscription).cloned()?;
         if let Some(not_allowed) = state.throttled.received(subscription, bytes) {
@@ -238,13 +197,13 @@ impl FetchStream {
             self.refund(state.throttled.remove(subscription));
             state.allow(subscription, None);
         }
-        let changes = self.core.throttle.follower_rate_changes();
+        let changes = self.owner.throttle().follower_rate_changes();
         if std::mem::replace(&mut state.rate_changes, changes) != changes {
             state.throttled.revoke();
             let revoked: Vec<u32> = state.throttled.throttled().collect();
             revoked.into_iter().for_each(|subscription| state.allow(subscription, Some(0)));
         }
-        let shares = state.throttled.distribute(bytes, self.core.config.frame_bytes);
+        let shares = state.throttled.distribute(bytes, self.owner.config().frame_bytes);
         let spent = shares.iter().map(|(_, bytes)| *bytes).fold(0, usize::saturating_add);
         self.spend(spent);
         for (subscription, bytes) in shares {
@@ -258,18 +217,18 @@ impl FetchStream {
     }
 
     fn spend(&self, bytes: usize) {
-        self.core.throttle.spend(ThrottledSide::Follower, bytes, self.core.now());
+        self.owner.throttle().spend(ThrottledSide::Follower, bytes, self.owner.now());
     }
 
     fn refund(&self, bytes: usize) {
         if bytes > 0 {
-            self.core.throttle.refund(ThrottledSide::Follower, bytes, self.core.now());
+            self.owner.throttle().refund(ThrottledSide::Follower, bytes, self.owner.now());
         }
     }
 
     fn ask_for_tick(self: &Arc<Self>) {
         if !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
-            self.core.housekeeping.stream(Arc::clone(self));
+            self.owner.tick_later(Arc::clone(self));
         }
     }
 
@@ -290,7 +249,7 @@ impl FetchStream {
         self.waker.wake();
     }
 
-    pub fn partition(&self, subscription: u32) -> Option<Arc<Partition>> {
+    pub fn partition(&self, subscription: u32) -> Option<Arc<O::Replica>> {
         self.state.lock().by_subscription.get(&subscription).cloned()
     }
 
@@ -323,14 +282,14 @@ impl FetchStream {
     }
 
     /// Marks the connection as established. Returns the partitions that have to subscribe.
-    pub fn connected(&self) -> Vec<Arc<Partition>> {
+    pub fn connected(&self) -> Vec<Arc<O::Replica>> {
         let mut state = self.state.lock();
         state.connected = true;
         state.partitions.values().cloned().collect()
     }
 
     /// Marks the connection as ended. Returns the partitions that have to be told.
-    pub fn disconnected(&self) -> Vec<Arc<Partition>> {
+    pub fn disconnected(&self) -> Vec<Arc<O::Replica>> {
         let mut state = self.state.lock();
         state.forget_connection();
         state.generation += 1;
@@ -365,124 +324,6 @@ impl FetchStream {
     }
 
     fn credit_window(&self) -> u32 {
-        self.core.config.credit_bytes
-    }
-}
-
-impl FetchStreamState {
-    /// The next frame; `None` if there is nothing to send and the credit is below `credit_due`.
-    fn take_frame(&mut self, credit_due: u32) -> Option<pb::FollowerFrame> {
-        let mut frame = pb::FollowerFrame { hello: self.hello.take(), ..Default::default() };
-        // The leader processes the subscriptions of a frame last. Acks and ends of a new
-        // subscription therefore go into a later frame. Otherwise the leader would not know the
-        // subscription yet, and the lost ack may have been the last one.
-        let unknown = self.subscribe.first().map_or(u32::MAX, |first| first.subscription);
-        let subscribes = self.subscribe.len().min(PER_FRAME_MAX);
-        frame.subscribe.extend(self.subscribe.drain(..subscribes));
-        frame.unsubscribe = self.unsubscribe.extract_if(.., |named| *named < unknown).collect();
-        frame.without_room = self.without_room.extract_if(.., |named| *named < unknown).collect();
-        let later = self.acks.split_off(&unknown);
-        frame.acks.extend(std::mem::replace(&mut self.acks, later).into_values());
-        let later = self.allowances.split_off(&unknown);
-        frame.allowances.extend(std::mem::replace(&mut self.allowances, later).into_values());
-        if self.subscribe.is_empty() && self.unsubscribe.is_empty() && self.without_room.is_empty() {
-            // The probe is answered only after all ends of subscriptions were sent. Otherwise the
-            // answer would confirm a leader that another broker, even this one, may have replaced.
-            frame.echo = self.probe.take().unwrap_or_default();
-        }
-        let says = frame.hello.is_some()
-            || frame.echo > 0
-            || !frame.subscribe.is_empty()
-            || !frame.unsubscribe.is_empty()
-            || !frame.without_room.is_empty()
-            || !frame.acks.is_empty()
-            || !frame.allowances.is_empty();
-        if !says && self.credit < credit_due {
-            return None;
-        }
-        frame.credit_bytes = std::mem::take(&mut self.credit);
-        Some(frame)
-    }
-
-    /// Queues the current allowance of a subscription for the leader.
-    fn allow(&mut self, subscription: u32, bytes: Option<u64>) {
-        self.allowances.insert(subscription, pb::Allowance { subscription, bytes });
-    }
-
-    /// Removes a subscription that is over. Returns the bytes that it was allowed and did not
-    /// receive.
-    fn forget(&mut self, subscription: u32) -> usize {
-        self.by_subscription.remove(&subscription);
-        self.acks.remove(&subscription);
-        self.allowances.remove(&subscription);
-        self.throttled.remove(subscription)
-    }
-
-    fn forget_connection(&mut self) {
-        self.connected = false;
-        self.by_subscription.clear();
-        self.by_partition.clear();
-        self.hello = None;
-        self.subscribe.clear();
-        self.unsubscribe.clear();
-        self.acks.clear();
-        self.without_room.clear();
-        self.throttled.clear();
-        self.allowances.clear();
-        self.probe = None;
-        self.credit = 0;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn names(frame: &pb::FollowerFrame) -> (Vec<u32>, Vec<u32>, Vec<u32>, Vec<u32>) {
-        let subscribe = frame.subscribe.iter().map(|s| s.subscription).collect();
-        let acks = frame.acks.iter().map(|a| a.subscription).collect();
-        (subscribe, frame.unsubscribe.clone(), frame.without_room.clone(), acks)
-    }
-
-    fn say(state: &mut FetchStreamState, subscriptions: impl IntoIterator<Item = u32>) {
-        for subscription in subscriptions {
-            state.unsubscribe.push(subscription);
-            state.without_room.push(subscription);
-            state.acks.insert(subscription, pb::Ack { subscription, ..Default::default() });
-        }
-    }
-
-    #[test]
-    fn acks_and_ends_of_a_subscription_are_sent_in_a_later_frame() {
-        let mut state = FetchStreamState::default();
-        state.subscribe.extend((5..7).map(|subscription| pb::Subscribe { subscription, ..Default::default() }));
-        say(&mut state, 4..7);
-        let first = state.take_frame(1).expect("there is something to say");
-        assert_eq!(names(&first), (vec![5, 6], vec![4], vec![4], vec![4]));
-        let second = state.take_frame(1).expect("the rest");
-        assert_eq!(names(&second), (vec![], vec![5, 6], vec![5, 6], vec![5, 6]));
-        assert_eq!(state.take_frame(1), None);
-    }
-
-    #[test]
-    fn a_probe_is_answered_after_all_earlier_subscriptions_and_their_ends() {
-        let mut state = FetchStreamState { probe: Some(7), ..FetchStreamState::default() };
-        state.subscribe.push(pb::Subscribe { subscription: 5, ..Default::default() });
-        say(&mut state, [5]);
-        let echoes: Vec<u64> = std::iter::from_fn(|| state.take_frame(1)).map(|frame| frame.echo).collect();
-        assert_eq!(echoes, [0, 7], "the first frame brings the subscription, the second one its end");
-    }
-
-    #[test]
-    fn the_order_is_kept_with_more_subscriptions_than_fit_into_a_frame() {
-        let mut state = FetchStreamState::default();
-        let all = PER_FRAME_MAX as u32 + 1;
-        state.subscribe.extend((0..all).map(|subscription| pb::Subscribe { subscription, ..Default::default() }));
-        say(&mut state, 0..all);
-        let frames: Vec<_> = std::iter::from_fn(|| state.take_frame(1)).map(|frame| names(&frame)).collect();
-        let lengths = |(s, u, w, a): &(Vec<u32>, Vec<u32>, Vec<u32>, Vec<u32>)| [s.len(), u.len(), w.len(), a.len()];
-        let lengths: Vec<_> = frames.iter().map(lengths).collect();
-        let most = PER_FRAME_MAX;
-        assert_eq!(lengths, [[most, 0, 0, 0], [1, most, most, most], [0, 1, 1, 1]]);
+        self.owner.config().credit_bytes
     }
 }

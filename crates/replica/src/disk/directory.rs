@@ -7,9 +7,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_log::LogError;
 use raftsman_log::dir::LogDirectory;
-use raftsman_types::{DirectoryId, LogLimiter, Offset, TopicPartition};
+use raftsman_types::{DirectoryId, LogLimiter, MonotonicTime, Offset, TopicPartition};
 
-use crate::AppendError;
 use crate::disk::flush_queue::FlushQueue;
 use crate::disk::kept::KeptReplicas;
 use crate::disk::retired::RetiredReplicas;
@@ -17,16 +16,32 @@ use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::turn_schedule::TurnSchedule;
 use crate::disk::watch::DiskWatch;
 use crate::incidents::{Incident, UNKNOWN_TOPIC};
-use crate::partition::Partition;
-use crate::partition::core::Core;
+use crate::settings::DeletionPermit;
+use crate::{AppendError, ReplicaConfig};
+
+/// What a log directory needs from its broker.
+pub(crate) trait DirectoryOwner: Sized {
+    type Replica;
+
+    fn config(&self) -> &ReplicaConfig;
+    fn now(&self) -> MonotonicTime;
+    fn deletion_permit(&self) -> Option<DeletionPermit>;
+    fn incident(&self, incident: Incident, example: impl FnOnce() -> String);
+    /// Writes the checkpoint files at the next housekeeping tick.
+    fn checkpoint_later(&self, directory: Arc<Directory<Self>>);
+    /// Schedules the removal of the files in [`Directory::retired`].
+    fn replicas_retired(&self);
+    /// Tells the controller, and takes the directory's replicas offline on another thread.
+    fn directory_failed(&self, directory: Arc<Directory<Self>>);
+}
 
 /// One log directory of the broker. It is online until a write or a flush in it fails.
-pub(crate) struct Directory {
+pub(crate) struct Directory<O: DirectoryOwner> {
     pub id: DirectoryId,
     pub path: PathBuf,
     /// Access to its files, except for those inside partitions.
     pub files: LogDirectory,
-    pub flushes: FlushQueue<Arc<Partition>>,
+    pub flushes: FlushQueue<Arc<O::Replica>>,
     pub turns: TurnSchedule,
     /// Locked while replicas are closed for a later undelete. The journal is not released meanwhile,
     /// because it may have the only copy of their last records.
@@ -44,7 +59,7 @@ pub(crate) struct Directory {
     pub kept: KeptReplicas,
     /// The number of replicas and copies in it.
     pub replicas: AtomicUsize,
-    core: Weak<Core>,
+    owner: Weak<O>,
     space: DiskSpace,
     /// Limits how often too many open files are logged.
     open_files_log: Mutex<LogLimiter>,
@@ -67,8 +82,8 @@ pub(crate) struct CheckpointedOffsets {
     pub compacted: BTreeMap<TopicPartition, Offset>,
 }
 
-impl Directory {
-    pub fn new(id: DirectoryId, files: LogDirectory, core: &Arc<Core>) -> Directory {
+impl<O: DirectoryOwner> Directory<O> {
+    pub fn new(id: DirectoryId, files: LogDirectory, owner: &Arc<O>) -> Self {
         Directory {
             id,
             path: files.path().to_owned(),
@@ -76,15 +91,15 @@ impl Directory {
             flushes: FlushQueue::default(),
             turns: TurnSchedule::default(),
             journal_pin: Mutex::default(),
-            disk: DiskWatch::new(core.config.disk_patience),
+            disk: DiskWatch::new(owner.config().disk_patience),
             checkpointed: Mutex::default(),
             checkpoint_queued: AtomicBool::new(false),
             unopened: Mutex::default(),
             retired: RetiredReplicas::default(),
             kept: KeptReplicas::default(),
             replicas: AtomicUsize::new(0),
-            core: Arc::downgrade(core),
-            space: DiskSpace::new(core.config.reserved_bytes),
+            owner: Arc::downgrade(owner),
+            space: DiskSpace::new(owner.config().reserved_bytes),
             open_files_log: Mutex::new(LogLimiter::new(1, OPEN_FILES_LOG_INTERVAL)),
             offline: AtomicBool::new(false),
             cordoned: AtomicBool::new(false),
@@ -126,9 +141,9 @@ impl Directory {
 
     /// Schedules writing the checkpoint files, because somebody waits until a new log start would
     /// survive a crash.
-    pub fn queue_checkpoint(self: &Arc<Self>, core: &Core) {
+    pub fn queue_checkpoint(self: &Arc<Self>, owner: &O) {
         if !self.checkpoint_queued.swap(true, Ordering::AcqRel) {
-            core.housekeeping.checkpoint(Arc::clone(self));
+            owner.checkpoint_later(Arc::clone(self));
         }
     }
 
@@ -138,7 +153,7 @@ impl Directory {
 
     /// Deleted replicas are removed, on this thread, rather than that a write is refused.
     fn check_space_for(&self, bytes: usize) -> SpaceLevel {
-        let permit = || self.core.upgrade()?.deletion_permit();
+        let permit = || self.owner.upgrade()?.deletion_permit();
         let make_room = || !self.is_offline() && self.kept.make_room(&self.files, &self.retired, permit);
         self.space.check(&**self.files.file_system(), &self.path, bytes, &make_room)
     }
@@ -159,8 +174,8 @@ impl Directory {
 
     /// Logs that a file could not be opened because too many are open. The disk is fine, and the
     /// operation may be tried again.
-    pub fn out_of_files(&self, core: &Core, error: &dyn std::fmt::Display) {
-        if self.open_files_log.lock().admit(core.now()).is_some() {
+    pub fn out_of_files(&self, owner: &O, error: &dyn std::fmt::Display) {
+        if self.open_files_log.lock().admit(owner.now()).is_some() {
             tracing::error!(
                 directory = %self.path.display(),
                 "too many files are open, so operations that need another one are rejected or postponed; raise the \
@@ -177,48 +192,48 @@ impl Directory {
 
     /// Handles a failed change of a log: the disk is full, too many files are open, or the disk is
     /// broken.
-    pub fn log_failed(self: &Arc<Self>, core: &Core, error: &LogError) {
+    pub fn log_failed(self: &Arc<Self>, owner: &O, error: &LogError) {
         if error.is_out_of_files() {
-            self.out_of_files(core, error);
+            self.out_of_files(owner, error);
         } else if error.is_out_of_space() {
             tracing::debug!(directory = %self.path.display(), "postponed until the disk has space: {error}");
             self.out_of_space();
         } else {
-            self.fail(core, error);
+            self.fail(owner, error);
         }
     }
 
     /// Deletes replicas that are no longer in use. Their files are removed after `delay`. Returns
     /// whether their paths are free.
-    pub fn retire(self: &Arc<Self>, core: &Core, replicas: &[PathBuf], delay: Duration) -> bool {
-        let Ok(retired) = self.files.retire_partitions(replicas).inspect_err(|error| self.fail(core, error)) else {
+    pub fn retire(self: &Arc<Self>, owner: &O, replicas: &[PathBuf], delay: Duration) -> bool {
+        let Ok(retired) = self.files.retire_partitions(replicas).inspect_err(|error| self.fail(owner, error)) else {
             return false;
         };
-        let due = core.now() + delay;
+        let due = owner.now() + delay;
         retired.into_iter().for_each(|path| self.retired.add(path, due));
-        core.housekeeping.wake();
+        owner.replicas_retired();
         true
     }
 
     /// Renames replicas whose topics the metadata does not know, and keeps them. Returns whether
     /// their paths are free.
-    pub fn set_strays_aside(self: &Arc<Self>, core: &Core, replicas: &[PathBuf]) -> bool {
-        self.set_aside(core, replicas, UNKNOWN_TOPIC)
+    pub fn set_strays_aside(self: &Arc<Self>, owner: &O, replicas: &[PathBuf]) -> bool {
+        self.set_aside(owner, replicas, UNKNOWN_TOPIC)
     }
 
     /// Like [`set_strays_aside`](Self::set_strays_aside), and logs this reason.
-    pub fn set_aside(self: &Arc<Self>, core: &Core, replicas: &[PathBuf], reason: &'static str) -> bool {
-        let Ok(kept) = self.files.set_strays_aside(replicas).inspect_err(|error| self.fail(core, error)) else {
+    pub fn set_aside(self: &Arc<Self>, owner: &O, replicas: &[PathBuf], reason: &'static str) -> bool {
+        let Ok(kept) = self.files.set_strays_aside(replicas).inspect_err(|error| self.fail(owner, error)) else {
             return false;
         };
-        kept.iter().for_each(|path| core.incident(Incident::SetAside(reason), || path.display().to_string()));
+        kept.iter().for_each(|path| owner.incident(Incident::SetAside(reason), || path.display().to_string()));
         true
     }
 
     /// Takes the directory offline until the broker restarts. After a failed write or flush the
     /// state of the disk is unknown, and a second try may only seem to succeed. The housekeeping
     /// thread takes the partitions offline, because the caller may hold the lock of one.
-    pub fn fail(self: &Arc<Self>, core: &Core, reason: &dyn std::fmt::Display) {
+    pub fn fail(self: &Arc<Self>, owner: &O, reason: &dyn std::fmt::Display) {
         if self.offline.swap(true, Ordering::AcqRel) {
             return;
         }
@@ -226,7 +241,6 @@ impl Directory {
             directory = %self.path.display(),
             "the log directory is offline until the broker restarts: {reason}"
         );
-        core.link.directory_offline(self.id);
-        core.housekeeping.failed(Arc::clone(self));
+        owner.directory_failed(Arc::clone(self));
     }
 }

@@ -1,0 +1,189 @@
+//! What a follower has to send to one leader.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use raftsman_replication::Allowances;
+use raftsman_rpc::replica as pb;
+use raftsman_types::TopicIdPartition;
+
+/// The most subscriptions, and the most acks, in one frame.
+const PER_FRAME_MAX: usize = 1000;
+
+/// The inter-broker address of a leader.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LeaderAddress {
+    pub host: Arc<str>,
+    pub port: u16,
+}
+
+pub(super) struct FetchStreamState<R> {
+    pub address: Option<LeaderAddress>,
+    /// All partitions that follow this leader.
+    pub partitions: BTreeMap<TopicIdPartition, Arc<R>>,
+    pub connected: bool,
+    /// Increases whenever the current connection must be closed.
+    pub generation: u64,
+    pub next_subscription: u32,
+    pub by_subscription: HashMap<u32, Arc<R>>,
+    pub by_partition: HashMap<TopicIdPartition, u32>,
+    pub hello: Option<pb::Hello>,
+    pub subscribe: Vec<pb::Subscribe>,
+    pub unsubscribe: Vec<u32>,
+    pub acks: BTreeMap<u32, pb::Ack>,
+    pub without_room: Vec<u32>,
+    pub throttled: Allowances,
+    /// Allowances that the leader has not been told yet.
+    pub allowances: BTreeMap<u32, pb::Allowance>,
+    /// The value of `Throttle::follower_rate_changes` when the current allowances were given.
+    pub rate_changes: u64,
+    /// The leader's last probe, until it is answered.
+    pub probe: Option<u64>,
+    /// Bytes that were processed and not yet returned to the leader as credit.
+    pub credit: u32,
+    pub stopped: bool,
+}
+
+impl<R> Default for FetchStreamState<R> {
+    fn default() -> Self {
+        FetchStreamState {
+            address: None,
+            partitions: BTreeMap::new(),
+            connected: false,
+            generation: 0,
+            next_subscription: 0,
+            by_subscription: HashMap::new(),
+            by_partition: HashMap::new(),
+            hello: None,
+            subscribe: Vec::new(),
+            unsubscribe: Vec::new(),
+            acks: BTreeMap::new(),
+            without_room: Vec::new(),
+            throttled: Allowances::default(),
+            allowances: BTreeMap::new(),
+            rate_changes: 0,
+            probe: None,
+            credit: 0,
+            stopped: false,
+        }
+    }
+}
+
+impl<R> FetchStreamState<R> {
+    /// The next frame; `None` if there is nothing to send and the credit is below `credit_due`.
+    pub fn take_frame(&mut self, credit_due: u32) -> Option<pb::FollowerFrame> {
+        let mut frame = pb::FollowerFrame { hello: self.hello.take(), ..Default::default() };
+        // The leader processes the subscriptions of a frame last. Acks and ends of a new
+        // subscription therefore go into a later frame. Otherwise the leader would not know the
+        // subscription yet, and the lost ack may have been the last one.
+        let unknown = self.subscribe.first().map_or(u32::MAX, |first| first.subscription);
+        let subscribes = self.subscribe.len().min(PER_FRAME_MAX);
+        frame.subscribe.extend(self.subscribe.drain(..subscribes));
+        frame.unsubscribe = self.unsubscribe.extract_if(.., |named| *named < unknown).collect();
+        frame.without_room = self.without_room.extract_if(.., |named| *named < unknown).collect();
+        frame.acks.reserve(self.acks.len());
+        frame.acks.extend(self.acks.extract_if(..unknown, |_, _| true).map(|(_, ack)| ack));
+        frame.allowances.extend(self.allowances.extract_if(..unknown, |_, _| true).map(|(_, allowance)| allowance));
+        if self.subscribe.is_empty() && self.unsubscribe.is_empty() && self.without_room.is_empty() {
+            // The probe is answered only after all ends of subscriptions were sent. Otherwise the
+            // answer would confirm a leader that another broker, even this one, may have replaced.
+            frame.echo = self.probe.take().unwrap_or_default();
+        }
+        let says = frame.hello.is_some()
+            || frame.echo > 0
+            || !frame.subscribe.is_empty()
+            || !frame.unsubscribe.is_empty()
+            || !frame.without_room.is_empty()
+            || !frame.acks.is_empty()
+            || !frame.allowances.is_empty();
+        if !says && self.credit < credit_due {
+            return None;
+        }
+        frame.credit_bytes = std::mem::take(&mut self.credit);
+        Some(frame)
+    }
+
+    /// Queues the current allowance of a subscription for the leader.
+    pub fn allow(&mut self, subscription: u32, bytes: Option<u64>) {
+        self.allowances.insert(subscription, pb::Allowance { subscription, bytes });
+    }
+
+    /// Removes a subscription that is over. Returns the bytes that it was allowed and did not
+    /// receive.
+    pub fn forget(&mut self, subscription: u32) -> usize {
+        self.by_subscription.remove(&subscription);
+        self.acks.remove(&subscription);
+        self.allowances.remove(&subscription);
+        self.throttled.remove(subscription)
+    }
+
+    pub fn forget_connection(&mut self) {
+        self.connected = false;
+        self.by_subscription.clear();
+        self.by_partition.clear();
+        self.hello = None;
+        self.subscribe.clear();
+        self.unsubscribe.clear();
+        self.acks.clear();
+        self.without_room.clear();
+        self.throttled.clear();
+        self.allowances.clear();
+        self.probe = None;
+        self.credit = 0;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    type FetchStreamState = super::FetchStreamState<()>;
+
+    fn names(frame: &pb::FollowerFrame) -> (Vec<u32>, Vec<u32>, Vec<u32>, Vec<u32>) {
+        let subscribe = frame.subscribe.iter().map(|s| s.subscription).collect();
+        let acks = frame.acks.iter().map(|a| a.subscription).collect();
+        (subscribe, frame.unsubscribe.clone(), frame.without_room.clone(), acks)
+    }
+
+    fn say(state: &mut FetchStreamState, subscriptions: impl IntoIterator<Item = u32>) {
+        for subscription in subscriptions {
+            state.unsubscribe.push(subscription);
+            state.without_room.push(subscription);
+            state.acks.insert(subscription, pb::Ack { subscription, ..Default::default() });
+        }
+    }
+
+    #[test]
+    fn acks_and_ends_of_a_subscription_are_sent_in_a_later_frame() {
+        let mut state = FetchStreamState::default();
+        state.subscribe.extend((5..7).map(|subscription| pb::Subscribe { subscription, ..Default::default() }));
+        say(&mut state, 4..7);
+        let first = state.take_frame(1).expect("there is something to say");
+        assert_eq!(names(&first), (vec![5, 6], vec![4], vec![4], vec![4]));
+        let second = state.take_frame(1).expect("the rest");
+        assert_eq!(names(&second), (vec![], vec![5, 6], vec![5, 6], vec![5, 6]));
+        assert_eq!(state.take_frame(1), None);
+    }
+
+    #[test]
+    fn a_probe_is_answered_after_all_earlier_subscriptions_and_their_ends() {
+        let mut state = FetchStreamState { probe: Some(7), ..FetchStreamState::default() };
+        state.subscribe.push(pb::Subscribe { subscription: 5, ..Default::default() });
+        say(&mut state, [5]);
+        let echoes: Vec<u64> = std::iter::from_fn(|| state.take_frame(1)).map(|frame| frame.echo).collect();
+        assert_eq!(echoes, [0, 7], "the first frame brings the subscription, the second one its end");
+    }
+
+    #[test]
+    fn the_order_is_kept_with_more_subscriptions_than_fit_into_a_frame() {
+        let mut state = FetchStreamState::default();
+        let all = PER_FRAME_MAX as u32 + 1;
+        state.subscribe.extend((0..all).map(|subscription| pb::Subscribe { subscription, ..Default::default() }));
+        say(&mut state, 0..all);
+        let frames: Vec<_> = std::iter::from_fn(|| state.take_frame(1)).map(|frame| names(&frame)).collect();
+        let lengths = |(s, u, w, a): &(Vec<u32>, Vec<u32>, Vec<u32>, Vec<u32>)| [s.len(), u.len(), w.len(), a.len()];
+        let lengths: Vec<_> = frames.iter().map(lengths).collect();
+        let most = PER_FRAME_MAX;
+        assert_eq!(lengths, [[most, 0, 0, 0], [1, most, most, most], [0, 1, 1, 1]]);
+    }
+}

@@ -1,0 +1,84 @@
+//! What a stream needs from the replicas that it carries, and from their broker.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftsman_log::ColdRead;
+use raftsman_replication::SubscriptionKey;
+use raftsman_rpc::replica as pb;
+use raftsman_types::{BrokerId, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
+
+use crate::ReplicaConfig;
+use crate::throttle::Throttle;
+
+/// The broker that a stream of type `S` belongs to.
+pub(crate) trait TicksStreams<S> {
+    /// Calls the stream's `tick` at the next housekeeping tick.
+    fn tick_later(&self, stream: Arc<S>);
+}
+
+pub(crate) trait StreamOwner: Send + Sync + Sized + 'static {
+    type Replica: StreamedReplica;
+
+    fn config(&self) -> &ReplicaConfig;
+    fn throttle(&self) -> &Throttle;
+    fn now(&self) -> MonotonicTime;
+    /// Whether the controller has not responded recently.
+    fn is_contact_stale(&self) -> bool;
+}
+
+pub(crate) trait StreamedReplica: Send + Sync + 'static {
+    fn at(&self) -> TopicIdPartition;
+    /// Whether this replica's received records count against the follower quota (KIP-73). In-sync
+    /// replicas are never throttled.
+    fn is_throttled_follower(&self) -> bool;
+    /// The next records for a follower; `None` if there are none or the subscription is over.
+    fn read_for_follower(self: &Arc<Self>, read: &FollowerRead) -> Result<Option<FollowerRecords>, SendDelay>;
+    /// Handles a follower's report of its written and flushed offsets. Returns the one that applies
+    /// to this partition's durability.
+    fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) -> Offset;
+    /// Whether acks depend on a follower.
+    fn waits_for(&self, follower: BrokerId) -> bool;
+    /// The high watermark and the log start, for a follower that has all records.
+    fn watermarks(&self) -> pb::Watermarks;
+    /// Handles a follower's broken stream. The follower may still follow this leader and open
+    /// another stream.
+    fn stream_broken(self: &Arc<Self>, key: SubscriptionKey, probed: Option<MonotonicTime>);
+}
+
+/// A request for the next records of a subscription.
+pub(crate) struct FollowerRead {
+    pub key: SubscriptionKey,
+    pub from: Offset,
+    pub max_bytes: usize,
+    /// Whether the read may wait for the disk. Otherwise missing data is returned as
+    /// [`SendDelay::Cold`].
+    pub may_wait: bool,
+    /// The bytes that the follower's own quota allows; `None` if it has none.
+    pub allowance: Option<u64>,
+    /// Whether records may be sent that no client waits for.
+    pub may_catch_up: bool,
+}
+
+pub(crate) struct FollowerRecords {
+    pub records: Bytes,
+    pub previous_offset: Offset,
+    pub previous_epoch: LeaderEpoch,
+    pub next_offset: Offset,
+    pub high_watermark: Offset,
+    pub log_start_offset: Offset,
+    pub replicated_offset: Offset,
+    pub more: bool,
+    /// Whether no client waits for the follower to have these records.
+    pub can_wait: bool,
+}
+
+/// Why records cannot be sent now, although the log has more.
+pub(crate) enum SendDelay {
+    /// The records have to be read from the disk first.
+    Cold(ColdRead),
+    /// The quota of the follower or of this broker is used up.
+    Throttled,
+    /// The follower has not acknowledged enough of the old records that it was sent.
+    WindowFull,
+}

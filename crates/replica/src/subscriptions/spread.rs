@@ -1,0 +1,35 @@
+//! Spreads the partitions of a leader over `num.replica.fetchers` streams.
+
+use raftsman_types::TopicIdPartition;
+
+/// 2³² divided by the golden ratio.
+const GOLDEN_STEP: u32 = 0x9e37_79b9;
+
+/// The index of a partition's stream.
+///
+/// The result depends only on the arguments, because a leader rejects a subscription that moves to an
+/// older stream. The partition number modulo `streams` would be uneven: with three brokers, one leader
+/// has every third partition. Multiples of the golden ratio are evenly spaced for such sequences, too.
+pub(crate) fn stream_of(at: TopicIdPartition, streams: usize) -> usize {
+    let [.., a, b, c, d] = at.topic_id.0.0;
+    let position = u32::from_be_bytes([a, b, c, d]).wrapping_add_signed(at.partition).wrapping_mul(GOLDEN_STEP);
+    ((u64::from(position) * streams as u64) >> 32) as usize
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_types::{TopicId, Uuid};
+
+    use super::*;
+
+    #[test]
+    fn the_partitions_of_one_leader_are_spread_evenly_in_clusters_of_any_size() {
+        for (brokers, streams) in (1..=12).flat_map(|brokers| (1..=8).map(move |streams| (brokers, streams))) {
+            let mut counts = vec![0; streams];
+            for partition in (0..).step_by(brokers).take(30 * streams) {
+                counts[stream_of(TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition }, streams)] += 1;
+            }
+            assert!(counts.iter().all(|count| (24..=36).contains(count)), "{brokers} brokers: {counts:?}");
+        }
+    }
+}

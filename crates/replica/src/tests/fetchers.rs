@@ -1,0 +1,39 @@
+//! Several replication streams between two brokers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_types::TopicIdPartition;
+
+use super::cluster::{AT, Cluster, batch};
+use crate::{Acks, AppendOrigin};
+
+const PARTITIONS: i32 = 40;
+
+fn commit_to_all(cluster: &Cluster) {
+    for at in (0..PARTITIONS).map(|partition| TopicIdPartition { partition, ..AT }) {
+        let leader = cluster.manager(1);
+        let appended = leader.append(at, batch(&["a"]), Acks::All, AppendOrigin::Client).unwrap();
+        let deadline = tokio::time::Instant::now() + Duration::from_secs(60);
+        cluster.block_on(1, leader.committed(at, appended.leader_epoch, appended.last_offset, deadline)).unwrap();
+        assert_eq!(cluster.manager(2).partition_state(at).unwrap().flushed_offset, appended.last_offset + 1);
+    }
+}
+
+#[test]
+fn partitions_are_spread_evenly_over_streams_that_reconnect_independently() {
+    let cluster = Cluster::configured(2, 2, |config| config.fetchers = 4);
+    let state = Arc::new(cluster.controller.partition());
+    cluster.controller.change(|image| {
+        let topic = Arc::make_mut(image.topics.get_mut(&AT.topic_id).unwrap());
+        topic.partitions.extend((1..PARTITIONS).map(|index| (index, Arc::clone(&state))));
+    });
+    commit_to_all(&cluster);
+    let streams = Vec::from_iter(cluster.manager(2).inner.streams.lock().values().cloned());
+    let sizes = Vec::from_iter(streams.iter().map(|stream| stream.connected().len()));
+    assert!(sizes.len() == 4 && sizes.iter().all(|size| (9..=11).contains(size)), "{sizes:?}");
+    for stream in streams.iter().rev() {
+        stream.restart();
+        commit_to_all(&cluster);
+    }
+}
