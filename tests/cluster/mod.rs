@@ -7,6 +7,8 @@ mod bad_input;
 mod bad_start;
 mod balance;
 mod cluster_command;
+#[cfg(target_env = "gnu")]
+mod counts;
 mod dead_letters;
 mod demo;
 mod failed_directories;

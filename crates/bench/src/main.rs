@@ -9,6 +9,7 @@
 mod balance;
 mod connection;
 mod consumers;
+mod counts;
 mod failover;
 mod groups;
 mod growth;
@@ -48,7 +49,8 @@ use crate::report::Result;
 /// The name, purpose and function of a benchmark without arguments.
 type Standard = (&'static str, &'static str, fn() -> Result);
 
-const STANDARD: [Standard; 7] = [
+const STANDARD: [Standard; 8] = [
+    ("counts", "allocations, copies, thread sleeps and CPU of a Produce, a Fetch and an idle second", counts::run),
     ("startup", "time from the start of a node to its first acknowledged record", startup::run),
     ("failover", "time from the kill of a leader to the next acknowledgement", failover::run),
     ("stalls", "gaps between acknowledgements under steady load without faults", stalls::run),

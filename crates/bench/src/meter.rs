@@ -126,6 +126,20 @@ fn seconds_of(clock: ClockId) -> f64 {
     now.tv_sec as f64 + now.tv_nsec as f64 / 1e9
 }
 
+/// How often the running threads of all nodes have gone to sleep.
+pub fn thread_sleeps(cluster: &ProcessCluster) -> Result<u64> {
+    let mut sleeps = 0;
+    for process_id in cluster.nodes.iter().filter_map(ProcessNode::process_id) {
+        for thread in fs::read_dir(format!("/proc/{process_id}/task"))? {
+            // The thread may have ended since it was listed.
+            let status = fs::read_to_string(thread?.path().join("status")).unwrap_or_default();
+            let count = status.lines().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:"));
+            sleeps += count.unwrap_or("0").trim().parse::<u64>()?;
+        }
+    }
+    Ok(sleeps)
+}
+
 /// Resident memory of each running node.
 pub fn memory_mib(cluster: &ProcessCluster) -> Vec<f64> {
     cluster.nodes.iter().filter_map(|node| Some(resident_kib(node.process_id()?)? / 1024.0)).collect()

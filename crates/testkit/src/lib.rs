@@ -11,6 +11,7 @@
 mod access;
 mod binary;
 mod certificates;
+pub mod counts;
 mod crash;
 pub mod disk_faults;
 pub mod http;

@@ -72,13 +72,18 @@ pub fn load(turn: &mut Turn) -> Result {
     let rates = given_or(&turn.options.rates, &[1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000]);
     let cluster = turn.start(NODES);
     create_everyday_topic(turn, &cluster)?;
+    let mut highest_rate = 0;
     for (index, rate) in rates.into_iter().enumerate() {
         let measured = Load { rate, ..Load::everyday(turn, &cluster) }.measure(turn, &cluster, index == 0)?;
         turn.record(&format!("{rate} a second"), &measured.all());
         if measured.rate < rate as f64 * SATURATED_BELOW {
             break;
         }
+        if measured.period.ack_p99_ms < 100.0 {
+            highest_rate = rate;
+        }
     }
+    turn.record("highest with ack p99 under 100 ms", &[("offered records a second", highest_rate as f64)]);
     Ok(())
 }
 

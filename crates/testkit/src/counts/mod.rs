@@ -1,0 +1,133 @@
+//! Counts the allocations and copies of single requests on three nodes. Unlike times, these counts
+//! hardly depend on the machine's load. The binary must be linked dynamically to glibc.
+
+use std::process::Command;
+use std::time::SystemTime;
+
+use raftsman_client::{ClientOptions, Connection, NewTopic};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use raftsman_records::{BatchBuilder, Compression};
+use raftsman_types::{LeaderEpoch, WallTime};
+use tempfile::TempDir;
+use tokio::runtime::{Builder, Runtime};
+
+use crate::{ClusterOptions, ProcessCluster, execute, repository, wait_until};
+
+/// Sums over all nodes.
+#[derive(Debug, Clone, Copy)]
+pub struct Counts {
+    pub allocations: u64,
+    pub copied_bytes: u64,
+}
+
+pub struct CountedCluster {
+    pub cluster: ProcessCluster,
+    runtime: Runtime,
+    directory: TempDir,
+}
+
+/// A topic with three replicas whose partitions node 1 leads.
+pub struct CountedTopic<'a> {
+    /// The size of the batches in one request or response.
+    pub payload_bytes: usize,
+    produce: ProduceRequest,
+    records: i64,
+    connection: Connection,
+    runtime: &'a Runtime,
+}
+
+impl CountedCluster {
+    pub fn start() -> CountedCluster {
+        let directory = TempDir::new().expect("a temporary directory");
+        let [library, counters] = ["preload.so", "counters"].map(|name| directory.path().join(name));
+        let source = repository().join("crates/testkit/src/counts/preload.c");
+        let flags = ["-O2", "-Wall", "-fno-builtin", "-shared", "-fPIC", "-o"];
+        execute(Command::new("cc").args(flags).args([&library, &source])).expect("a C compiler");
+        std::fs::write(&counters, [0; 16]).expect("a writable directory");
+        // With a long session, a stalled machine moves no leader.
+        let options = ClusterOptions::new(3, &[("min.insync.replicas", "3"), ("broker.session.timeout.ms", "60000")]);
+        let mut cluster = ProcessCluster::prepare(&ClusterOptions { ends_with_thread: true, ..options });
+        for node in &mut cluster.nodes {
+            node.unset("num.network.threads");
+            node.set("num.replica.fetchers", "1");
+            node.set_environment("LD_PRELOAD", &library.display().to_string());
+            node.set_environment("RAFTSMAN_COUNTERS", &counters.display().to_string());
+        }
+        cluster.start_nodes();
+        let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");
+        CountedCluster { cluster, runtime, directory }
+    }
+
+    /// Creates a topic for batches with this many records of 1 KiB.
+    pub fn topic(&self, partitions: i32, records: i64) -> CountedTopic<'_> {
+        let (name, tools) = (format!("counted-{partitions}-{records}"), self.cluster.tools());
+        let assignments = vec![vec![1, 2, 3]; partitions as usize];
+        tools.create(&NewTopic { name: name.clone(), assignments, ..NewTopic::default() });
+        tools.wait_until_in_sync(&name, 3);
+        let mut batch = BatchBuilder::new(Compression::None);
+        for _ in 0..records {
+            batch.append(WallTime::from(SystemTime::now()).0, None, Some(&[7; 1024]), &[]);
+        }
+        let batch = batch.build(0, LeaderEpoch::NONE);
+        let partition_data =
+            (0..partitions).map(|index| PartitionProduceData { index, records: Some(batch.clone().into()) }).collect();
+        let topic_data = vec![TopicProduceData { name: Str::from(name), partition_data, ..Default::default() }];
+        let produce = ProduceRequest { acks: -1, timeout_ms: 60_000, topic_data, ..Default::default() };
+        let (address, runtime) = (self.cluster.nodes[0].client_address, &self.runtime);
+        let opened =
+            runtime.block_on(Connection::open(&address.ip().to_string(), address.port(), &ClientOptions::default()));
+        let (connection, payload_bytes) = (opened.expect("a connection"), batch.len() * partitions as usize);
+        let topic = CountedTopic { payload_bytes, produce, records, connection, runtime };
+        wait_until("node 1 to lead all partitions", || topic.produce());
+        topic
+    }
+
+    /// Runs a step for each round and returns the medians, which exclude occasional background work.
+    ///
+    /// # Panics
+    /// If a step returns false.
+    pub fn count(&self, rounds: i64, step: impl Fn(i64) -> bool) -> Counts {
+        let mut totals = vec![self.totals()];
+        assert!(totals[0][0] > 0, "nothing is counted: the binary is not linked dynamically to glibc");
+        for round in 0..rounds {
+            assert!(step(round), "the request of round {round} failed");
+            totals.push(self.totals());
+        }
+        let [allocations, copied_bytes] = [0, 1].map(|kind| {
+            let mut each = Vec::from_iter(totals.windows(2).map(|two| two[1][kind].saturating_sub(two[0][kind])));
+            each.sort_unstable();
+            each[each.len() / 2]
+        });
+        Counts { allocations, copied_bytes }
+    }
+
+    fn totals(&self) -> [u64; 2] {
+        let bytes = std::fs::read(self.directory.path().join("counters")).expect("the counters");
+        [0, 1].map(|kind| u64::from_ne_bytes(bytes.as_chunks().0[kind]))
+    }
+}
+
+impl CountedTopic<'_> {
+    /// Writes one batch to each partition with `acks=all`. Returns whether all were acknowledged.
+    pub fn produce(&self) -> bool {
+        let response = self.runtime.block_on(async { self.connection.request(&self.produce, 11).await });
+        response.expect("a response").responses[0].partition_responses.iter().all(|one| one.error_code == 0)
+    }
+
+    /// Reads the batch with this number from each partition. Returns whether all were received.
+    pub fn fetch(&self, batch: i64) -> bool {
+        let TopicProduceData { name, partition_data, .. } = &self.produce.topic_data[0];
+        let (fetch_offset, partition_max_bytes) =
+            (batch * self.records, (self.payload_bytes / partition_data.len()) as i32);
+        let wanted = |partition| FetchPartition { partition, fetch_offset, partition_max_bytes, ..Default::default() };
+        let partitions = partition_data.iter().map(|data| wanted(data.index)).collect();
+        let topics = vec![FetchTopic { topic: name.clone(), partitions, ..Default::default() }];
+        let request = FetchRequest { session_epoch: -1, max_bytes: i32::MAX, topics, ..Default::default() };
+        let response =
+            self.runtime.block_on(async { self.connection.request(&request, 12).await }).expect("a response");
+        let records = response.responses[0].partitions.iter().flat_map(|one| &one.records);
+        records.map(|records| records.len()).sum::<usize>() == self.payload_bytes
+    }
+}
