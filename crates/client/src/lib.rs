@@ -17,6 +17,7 @@ mod coordinator;
 mod error;
 mod group;
 mod history;
+pub mod internal_topics;
 mod metadata;
 mod missing_login;
 mod options;

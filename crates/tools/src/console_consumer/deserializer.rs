@@ -1,6 +1,8 @@
 //! Kafka's deserializers, as far as the console consumers print their results.
 
-use crate::dump_log::{java_float, java_text};
+use raftsman_client::internal_topics::java_float;
+
+use crate::dump_log::java_text;
 use crate::failure::Failure;
 use crate::kafka::{Properties, class_name};
 

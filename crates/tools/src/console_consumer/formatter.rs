@@ -4,11 +4,11 @@ use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use raftsman_client::ConsumerRecord;
+use raftsman_client::internal_topics::{CONSUMER_OFFSETS, CoordinatorRecords, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use raftsman_schemas::registry::wire::Part;
 
 use super::decoder::Decoder;
 use super::deserializer::Deserializer;
-use crate::dump_log::{CONSUMER_OFFSETS, CoordinatorRecords, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::failure::Failure;
 use crate::kafka::{Properties, class_name};
 use crate::schema_registry::format_of_class;

@@ -1,10 +1,9 @@
 use bytes::Bytes;
+use raftsman_client::internal_topics::{CONSUMER_OFFSETS, CoordinatorRecords, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use raftsman_records::Record;
 
 use super::arguments::DumpLogArguments;
-use super::coordinator_records::CoordinatorRecords;
 use super::metadata_records;
-use super::record_types::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::failure::Failure;
 
 /// How records are made readable.

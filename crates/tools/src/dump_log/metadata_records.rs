@@ -4,11 +4,9 @@
 //! Credentials are not masked, because the output must equal that of Kafka's tool.
 
 use bytes::Bytes;
+use raftsman_client::internal_topics::{CLUSTER_METADATA, Json, MessageSchema, QUORUM_CONTROL};
 use raftsman_protocol::Reader;
 use raftsman_records::{ControlRecordType, Record};
-
-use super::json::Json;
-use super::record_types::{CLUSTER_METADATA, MessageSchema, QUORUM_CONTROL};
 
 const FRAME_VERSION: u32 = 1;
 

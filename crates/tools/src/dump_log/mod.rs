@@ -4,19 +4,15 @@
 //! Reading order: `arguments` (the flags), then one module for each kind of file: `segment` and
 //! `segment_file` (.log and .checkpoint; `legacy` for formats from before Kafka 0.11), `indexes`
 //! (.index, .timeindex), `small_files` (.txnindex, .snapshot, leader-epoch-checkpoint). `decoder`
-//! chooses how records are made readable: `coordinator_records` and `metadata_records` read the
-//! messages that `record_types` names, and `json` prints them.
+//! chooses how records are made readable, with `metadata_records` and the client's `internal_topics`.
 
 mod arguments;
-mod coordinator_records;
 mod decoder;
 mod findings;
 mod indexes;
-mod json;
 mod legacy;
 mod line;
 mod metadata_records;
-mod record_types;
 mod segment;
 mod segment_file;
 mod small_files;
@@ -28,12 +24,9 @@ use std::path::Path;
 use std::process::ExitCode;
 
 pub use arguments::DumpLogArguments;
-pub use coordinator_records::CoordinatorRecords;
 use decoder::Decoder;
 pub use decoder::java_text;
 use findings::Findings;
-pub use json::java_float;
-pub use record_types::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 
 use crate::failure::Failure;
 use crate::output::complain;

@@ -8,7 +8,7 @@ use raftsman_protocol::{Reader, Value};
 use raftsman_records::Record;
 
 use super::json::Json;
-use super::record_types::{MessageSchema, RecordType};
+use super::record_types::{CONSUMER_OFFSETS, MessageSchema, RecordType, SHARE_GROUP_STATE, TRANSACTION_STATE};
 
 /// The protocol whose subscriptions and assignments can be decoded.
 const CONSUMER_PROTOCOL: &str = "consumer";
@@ -22,6 +22,34 @@ static BLOBS: [(&str, MessageSchema); 2] = [
 pub struct CoordinatorRecords(pub &'static [RecordType]);
 
 impl CoordinatorRecords {
+    pub fn of_topic(topic: &str) -> Option<CoordinatorRecords> {
+        match topic {
+            "__consumer_offsets" => Some(CoordinatorRecords(CONSUMER_OFFSETS)),
+            "__transaction_state" => Some(CoordinatorRecords(TRANSACTION_STATE)),
+            "__share_group_state" => Some(CoordinatorRecords(SHARE_GROUP_STATE)),
+            _ => None,
+        }
+    }
+
+    /// The record type that a key names, and the key's fields.
+    ///
+    /// # Errors
+    /// The type is unknown, or the key is corrupt.
+    pub fn key(&self, key: &Bytes) -> Result<(&'static RecordType, Value), String> {
+        let (kind, key) = version("key", key)?;
+        let known =
+            self.0.iter().find(|record| record.id == kind).ok_or_else(|| format!("Unknown record type {kind}."))?;
+        Ok((known, read("key", &known.key, key, kind, kind)?))
+    }
+
+    /// The fields of the value that is stored under a key.
+    ///
+    /// # Errors
+    /// The key or the value cannot be read.
+    pub fn value(&self, key: &Bytes, value: &Bytes) -> Result<Value, String> {
+        value_of(self.key(key)?.0, value).map(|(_, value)| value)
+    }
+
     /// Key and value as JSON. What cannot be read is said in place of the key, as in Kafka.
     ///
     /// # Errors
@@ -39,7 +67,12 @@ impl CoordinatorRecords {
             };
             let value = record.value.as_ref().map(|value| value_of(known, value)).transpose();
             let key = typed("type", kind, &read("key", &known.key, key, kind, kind)?);
-            Ok((key, Some(value?.unwrap_or_else(|| "<DELETE>".to_owned()))))
+            Ok((
+                key,
+                Some(
+                    value?.map_or_else(|| "<DELETE>".to_owned(), |(version, value)| typed("version", version, &value)),
+                ),
+            ))
         });
         Ok(match shown {
             Ok((key, value)) => (Some(key), value),
@@ -78,13 +111,13 @@ fn read_value(record: &RecordType, bytes: &Bytes) -> Result<(i16, Value), String
     Ok((version, read("value", &record.value, rest, version, version)?))
 }
 
-fn value_of(record: &RecordType, bytes: &Bytes) -> Result<String, String> {
+fn value_of(record: &RecordType, bytes: &Bytes) -> Result<(i16, Value), String> {
     let (version, mut value) = read_value(record, bytes)?;
     // Only classic groups have one.
     if matches!(value.get("protocolType"), Some(Value::Text(protocol)) if *protocol == CONSUMER_PROTOCOL) {
         open_members(&mut value);
     }
-    Ok(typed("version", version, &value))
+    Ok((version, value))
 }
 
 /// Replaces the members' subscription and assignment bytes by their decoded form. Bytes that cannot
@@ -126,7 +159,6 @@ fn typed(word: &str, number: i16, data: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::record_types::{CONSUMER_OFFSETS, TRANSACTION_STATE};
     use super::*;
 
     fn record(key: Option<&'static [u8]>, value: Option<&'static [u8]>) -> Record {
