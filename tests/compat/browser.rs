@@ -33,7 +33,8 @@ impl Browser {
         command.args(["-c", "exec \"$@\" 3<&0 4>&1 </dev/null >/dev/null 2>&1", "sh", "chromium"]);
         command.args(["--headless=new", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--no-first-run"]);
         command.args(["--disable-background-networking", "--disable-component-update", "--disable-sync"]);
-        command.args(["--no-proxy-server", "--hide-scrollbars"]);
+        // Rows outside the window are not rendered, and have no text.
+        command.args(["--no-proxy-server", "--hide-scrollbars", "--window-size=1280,1000"]);
         command.arg(format!("--user-data-dir={}", profile.path().display()));
         let mut process =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("the browser can be started");

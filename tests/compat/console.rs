@@ -7,7 +7,7 @@ use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require};
 use serde_json::json;
 
 use crate::compat::browser::Browser;
-use crate::compat::console_reading as reading;
+use crate::compat::{console_fields, console_reading as reading};
 
 /// Limit for the page to show a lost node. A notification takes a fraction of a second on an idle
 /// machine, and the page's own polling is slower than this limit.
@@ -92,6 +92,7 @@ fn a_browser_finds_records_and_sees_a_node_die() {
     reading::assert_is_text(&mut browser);
 
     reading::reads_records_without_schemas(&cluster, &runtime, &mut browser);
+    console_fields::exports_and_resends_exactly(&cluster, &runtime, &mut browser);
     reading::tells_what_became_of_transactions(&cluster, &runtime, &mut browser);
     reading::reads_and_writes_with_schemas(&cluster, &runtime, &mut browser);
 

@@ -19,7 +19,7 @@ use crate::compat::console::HOSTILE;
 const SEARCH: &str = "Search keys, values and headers";
 
 /// Opens a view, and waits until it has all these words.
-fn show(browser: &mut Browser, place: &str, words: &[&str]) {
+pub fn show(browser: &mut Browser, place: &str, words: &[&str]) {
     browser.evaluate(&format!("location.hash = {}", json!(place)));
     words.iter().for_each(|words| browser.wait_for(words));
     assert_is_text(browser);
@@ -31,7 +31,7 @@ pub fn assert_is_text(browser: &mut Browser) {
     assert_eq!(browser.evaluate(markup), json!(0), "what somebody wrote stays text");
 }
 
-fn text(browser: &mut Browser, selector: &str) -> String {
+pub fn text(browser: &mut Browser, selector: &str) -> String {
     let text = browser.evaluate(&format!("document.querySelector({}).innerText", json!(selector)));
     text.as_str().expect("it is a text").to_owned()
 }
@@ -44,7 +44,7 @@ fn set(browser: &mut Browser, selector: &str, value: &str) {
     ));
 }
 
-fn record(topic: &str, key: Option<&[u8]>, value: &[u8]) -> ProducerRecord {
+pub fn record(topic: &str, key: Option<&[u8]>, value: &[u8]) -> ProducerRecord {
     let (key, value) = (key.map(Bytes::copy_from_slice), Some(Bytes::copy_from_slice(value)));
     ProducerRecord { topic: topic.into(), key, value, ..ProducerRecord::default() }
 }
@@ -54,7 +54,7 @@ async fn connect(cluster: &ProcessCluster) -> Client {
 }
 
 /// Creates the records' topic with one partition and this setting, and writes them.
-fn fill(cluster: &ProcessCluster, runtime: &Runtime, setting: (&str, &str), records: Vec<ProducerRecord>) {
+pub fn fill(cluster: &ProcessCluster, runtime: &Runtime, setting: (&str, &str), records: Vec<ProducerRecord>) {
     cluster.tools().create(&NewTopic {
         name: records[0].topic.to_string(),
         partitions: Some(1),
@@ -85,8 +85,9 @@ pub fn reads_records_without_schemas(cluster: &ProcessCluster, runtime: &Runtime
     fill(cluster, runtime, ("max.message.bytes", "8000000"), records);
 
     let listed = ["00 00 00 00 00 00 00 2a", "00 00 00 00 00 31 32 33", "Köln 😀", "München", "\"elsewhere\""];
-    show(browser, "/topics/odd", &listed);
-    show(browser, "/topics/odd?record=0:0", &["leader epoch"]);
+    show(browser, "/topics/odd?keyFormat=raw", &listed);
+    show(browser, "/topics/odd?record=0:0", &["leader epoch", "Long, guessed"]);
+    assert_eq!(text(browser, ".record pre"), "42");
     assert!(!text(browser, "main").contains("schema"));
     let shown = [r#""city": "Köln 😀""#, r#""path": "C:\\u00f6""#, r#""rtl": "\u202e""#, "Zürich"];
     show(browser, "/topics/odd?record=0:1", &shown);
@@ -193,6 +194,7 @@ pub fn reads_and_writes_with_schemas(cluster: &ProcessCluster, runtime: &Runtime
     show(browser, "/schemas", &["4 subjects", &hostile_subject, "Protobuf"]);
     browser.click("trips-value");
     browser.wait_for("\"name\": \"seats\"");
+    browser.wait_for("BACKWARD · A new version must read");
     set(browser, "[data-key=compare]", "1");
     browser.wait_for("Version 2 cannot read all data of version 1");
     browser.wait_for("Version 1 reads data of version 2");

@@ -9,6 +9,7 @@ pub mod clients;
 mod confluent;
 mod console;
 mod console_acting;
+mod console_fields;
 mod console_reading;
 mod consumer_groups;
 mod delete_records;

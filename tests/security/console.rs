@@ -134,6 +134,10 @@ fn the_console_has_the_rights_of_its_user() {
             let path = format!("/api/record?topic={topic}&partition={partition}&offset=0");
             let (read, answer) = ask(console, &path, &alice, "");
             assert_eq!((read, answer.contains("by hand")), (status, status == 200), "{answer}");
+            let original = json!({ "topic": topic, "partition": partition, "offset": 99 });
+            let resent = json!({ "topic": "orders", "original": original, "value": { "copy": "value" } });
+            let (copied, answer) = ask(console, "/api/record", &alice, &resent.to_string());
+            assert_eq!(copied, if status == 200 { 404 } else { 403 }, "resending needs Read: {answer}");
         }
     }
     cluster.node(1).wait_for_line(&["User:alice", "Write", "payroll"]);

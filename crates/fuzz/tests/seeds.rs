@@ -76,6 +76,7 @@ tests![
     kafka_metadata,
     schema,
     proxy_body,
+    readable,
     jks_store,
     mapping_rules,
     properties,

@@ -49,6 +49,9 @@ pub trait Dialect: Sized + Send + Sync {
     /// The text that a registry stores when it is asked to `normalize`.
     fn normalized_text(&self) -> String;
 
+    /// An upper estimate of the bytes that the schema holds, including what it compiles on first use.
+    fn memory(&self) -> usize;
+
     /// The full name of the type of a payload, by which a subject can be named.
     fn record_name(&self, payload: &[u8]) -> Option<String>;
 

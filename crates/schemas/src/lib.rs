@@ -3,10 +3,13 @@
 //! Read `format` first: it says what each of the three formats can do. `registry` builds on it.
 
 pub mod avro;
+mod cache;
 mod format;
 pub mod json;
+mod memory;
 mod ordered;
 pub mod protobuf;
+pub mod readable;
 pub mod registry;
 mod schema;
 
@@ -14,4 +17,5 @@ pub use format::{
     Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema, MAX_PAYLOAD_DEPTH, MAX_SCHEMA_BYTES,
     MAX_SCHEMA_DEPTH,
 };
+pub use memory::{is_large_json, json_memory};
 pub use schema::{Format, Schema};

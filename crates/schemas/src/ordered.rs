@@ -1,7 +1,5 @@
 //! A JSON value that keeps the order of its keys and the spelling of its numbers.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::fmt;
 
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
@@ -186,23 +184,32 @@ impl<'de> Visitor<'de> for Seed<'_, '_> {
         while let Some(item) = access.next_element_seed(self.inner())? {
             items.push(item);
         }
+        items.shrink_to_fit();
         Ok(Json::Array(items))
     }
 
     fn visit_map<A: MapAccess<'de>>(mut self, mut access: A) -> Result<Json, A::Error> {
         self.check_depth()?;
         let mut members: Vec<(String, Json)> = Vec::new();
-        let mut places = BTreeMap::<String, usize>::new();
         while let Some(key) = access.next_key::<String>()? {
-            let value = access.next_value_seed(self.inner())?;
-            match places.entry(key) {
-                Entry::Occupied(place) => members[*place.get()].1 = value,
-                Entry::Vacant(place) => {
-                    members.push((place.key().clone(), value));
-                    place.insert(members.len() - 1);
-                }
-            }
+            members.push((key, access.next_value_seed(self.inner())?));
         }
+        merge_duplicates(&mut members);
+        members.shrink_to_fit();
         Ok(Json::Object(members))
     }
+}
+
+fn merge_duplicates(members: &mut Vec<(String, Json)>) {
+    let mut order: Vec<usize> = (0..members.len()).collect();
+    order.sort_by_key(|index| &members[*index].0);
+    let mut is_kept = vec![true; members.len()];
+    for pair in order.windows(2).rev() {
+        if members[pair[0]].0 == members[pair[1]].0 {
+            members.swap(pair[0], pair[1]);
+            is_kept[pair[1]] = false;
+        }
+    }
+    let mut is_kept = is_kept.into_iter();
+    members.retain(|_| is_kept.next() == Some(true));
 }

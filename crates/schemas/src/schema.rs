@@ -1,9 +1,13 @@
 //! A schema of any format.
 
-use crate::avro::AvroSchema;
+use crate::avro::{AvroSchema, Checks};
 use crate::format::{Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema, MAX_SCHEMA_BYTES};
 use crate::json::JsonSchema;
+use crate::memory::Turn;
 use crate::protobuf::ProtobufSchema;
+use crate::readable::Notation;
+
+const PARSING_MEMORY_PER_BYTE: usize = 128;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Format {
@@ -52,20 +56,16 @@ fn without_mark(text: &str) -> &str {
 
 impl Schema {
     pub fn parse(format: Format, text: &str, imports: &[Import<'_>]) -> Result<Schema, InvalidSchema> {
-        Schema::parse_with(AvroSchema::parse, format, text, imports)
+        Schema::parse_with(Checks::All, format, text, imports)
     }
 
-    /// Confluent's registry accepts Avro defaults that do not fit their fields, so they are in use.
-    pub(crate) fn parse_for_registry(
-        format: Format,
-        text: &str,
-        imports: &[Import<'_>],
-    ) -> Result<Schema, InvalidSchema> {
-        Schema::parse_with(AvroSchema::parse_with_any_defaults, format, text, imports)
+    /// For a schema from a registry. Registries have accepted Avro schemas with invalid names and defaults.
+    pub fn parse_stored(format: Format, text: &str, imports: &[Import<'_>]) -> Result<Schema, InvalidSchema> {
+        Schema::parse_with(Checks::None, format, text, imports)
     }
 
-    fn parse_with(
-        parse_avro: impl Fn(&str, &[Import<'_>]) -> Result<AvroSchema, InvalidSchema>,
+    pub(crate) fn parse_with(
+        checks: Checks,
         format: Format,
         text: &str,
         imports: &[Import<'_>],
@@ -79,8 +79,9 @@ impl Schema {
         let text = without_mark(text);
         let imports = Vec::from_iter(imports.iter().map(|it| Import { name: it.name, text: without_mark(it.text) }));
         let imports = imports.as_slice();
+        let _turn = Turn::take(size * PARSING_MEMORY_PER_BYTE);
         match format {
-            Format::Avro => parse_avro(text, imports).map(Schema::Avro),
+            Format::Avro => AvroSchema::parse_with(checks, text, imports).map(Schema::Avro),
             Format::Protobuf => ProtobufSchema::parse(text, imports).map(Schema::Protobuf),
             Format::Json => JsonSchema::parse(text, imports).map(Schema::Json),
         }
@@ -100,6 +101,10 @@ impl Schema {
 
     pub fn normalized_text(&self) -> String {
         in_dialect!(self, it => it.normalized_text())
+    }
+
+    pub fn memory(&self) -> usize {
+        in_dialect!(self, it => it.memory())
     }
 
     pub fn record_name(&self, payload: &[u8]) -> Option<String> {
@@ -129,6 +134,23 @@ impl Schema {
 
     pub fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
         in_dialect!(self, it => it.decode(payload))
+    }
+
+    /// JSON for people: logical types appear as what they mean, and nullable fields have no union wrapper.
+    pub fn decode_readable(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
+        match self {
+            Schema::Avro(schema) => schema.decode_as(payload, Notation::Readable),
+            Schema::Protobuf(schema) => schema.decode_as(payload, true, Notation::Readable),
+            Schema::Json(schema) => schema.decode(payload),
+        }
+    }
+
+    /// The reverse of [`decode_readable`](Self::decode_readable).
+    pub fn encode_readable(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
+        match self {
+            Schema::Avro(schema) => schema.encode_from(json, Notation::Readable),
+            other => other.encode(json),
+        }
     }
 
     pub fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {

@@ -20,6 +20,7 @@ mod metadata_store;
 mod producer_snapshot;
 mod properties;
 mod proxy_body;
+mod readable;
 mod record_batch;
 mod request_frame;
 mod response_frame;
@@ -62,6 +63,7 @@ targets![
     kafka_metadata,
     schema,
     proxy_body,
+    readable,
     jks_store,
     mapping_rules,
     properties,

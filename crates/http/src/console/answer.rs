@@ -5,6 +5,8 @@ use raftsman_client::ClientError;
 use raftsman_types::ErrorCode;
 use serde_json::{Value, json};
 
+use crate::unread;
+
 /// What a request of the page is answered with.
 pub(crate) type Answer = Result<Json, Failure>;
 
@@ -56,7 +58,11 @@ impl From<ClientError> for Failure {
 impl IntoResponse for Json {
     fn into_response(self) -> Response {
         let headers = [(CONTENT_TYPE, "application/json"), (CACHE_CONTROL, "no-store")];
-        (headers, self.0.to_string()).into_response()
+        let body = self.0.to_string().into_bytes().into_boxed_slice();
+        match unread::admit(body.into()) {
+            Some(body) => (headers, body).into_response(),
+            None => Failure::new(StatusCode::SERVICE_UNAVAILABLE, unread::NO_ROOM).into_response(),
+        }
     }
 }
 

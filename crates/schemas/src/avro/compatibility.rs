@@ -6,7 +6,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::fault::{self, list};
+use raftsman_types::listed;
+
+use super::fault::{self, MAX_LISTED};
 use super::model::{Enum, Field, Kind, Model, Record, Type, TypeId};
 use crate::format::Incompatibility;
 
@@ -234,7 +236,7 @@ impl<'a> Graph<'a> {
             }
             Broken::Symbols(read, written) => format!(
                 "the reader's {reader} lacks the writer's symbols {}; add them, or give the reader's enum a default",
-                list(missing_symbols(read, written))
+                listed(missing_symbols(read, written), MAX_LISTED)
             ),
             Broken::NoDefault(field) => {
                 format!("the reader's field {} has no default, and the writer lacks it; give it a default", field.name)

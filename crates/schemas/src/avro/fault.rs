@@ -7,6 +7,8 @@ use crate::ordered::{Json, Quoted};
 
 /// A longer path is shown by its end.
 const MAX_PATH_STEPS: usize = 20;
+/// How many symbols or branches a message names.
+pub(super) const MAX_LISTED: usize = 10;
 
 pub(super) struct Fault(Box<Details>);
 
@@ -77,10 +79,4 @@ pub(super) fn summary(value: &Json) -> String {
         Json::Object(_) => "an object".to_owned(),
         short => short.to_string(),
     }
-}
-
-/// The first few of some names, for a message.
-pub(super) fn list<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
-    let shown = names.by_ref().take(10).collect::<Vec<_>>().join(", ");
-    if names.next().is_some() { format!("{shown}, …") } else { shown }
 }

@@ -8,6 +8,7 @@
 mod compatibility;
 mod defaults;
 mod fault;
+mod logical;
 mod model;
 mod parse;
 mod print;
@@ -21,10 +22,18 @@ use self::print::Style;
 use crate::format::{
     Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema, MAX_PAYLOAD_DEPTH, MAX_SCHEMA_DEPTH,
 };
+use crate::memory::{Turn, admit_ordered};
 use crate::ordered::Json;
+use crate::readable::Notation;
 
-/// The most bytes that decoding or encoding one payload may produce.
-const MAX_OUTPUT_BYTES: usize = 64 << 20;
+/// What is checked beyond the structure of a schema.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Checks {
+    None,
+    Names,
+    /// Names and defaults.
+    All,
+}
 
 #[derive(Debug)]
 pub struct AvroSchema {
@@ -33,8 +42,8 @@ pub struct AvroSchema {
 }
 
 impl AvroSchema {
-    pub(crate) fn parse_with_any_defaults(text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
-        let model = parse::parse(text, imports).map_err(InvalidSchema)?;
+    pub(crate) fn parse_with(checks: Checks, text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
+        let model = parse::parse(text, imports, checks != Checks::None).map_err(InvalidSchema)?;
         let canonical = print::print(&model, Style::Java);
         if text::depth(&canonical) > MAX_SCHEMA_DEPTH {
             return Err(InvalidSchema(format!(
@@ -42,7 +51,45 @@ impl AvroSchema {
                  levels deep; define types before their use"
             )));
         }
+        if checks == Checks::All {
+            defaults::check(&model).map_err(InvalidSchema)?;
+        }
         Ok(Self { model, canonical: canonical.to_string() })
+    }
+
+    /// The canonical text with the imported types written out, as generated classes have it.
+    pub(crate) fn resolved_text(&self) -> Result<String, InvalidSchema> {
+        self.resolved(Style::Java).ok_or_else(|| {
+            InvalidSchema(format!(
+                "with its references written out, it is nested more than {MAX_SCHEMA_DEPTH} levels deep"
+            ))
+        })
+    }
+
+    /// A text that equal schemas share, whatever the order of their attributes and wherever their types are defined.
+    pub(crate) fn identity(&self) -> String {
+        self.resolved(Style::Normalized).unwrap_or_else(|| self.normalized_text())
+    }
+
+    fn resolved(&self, style: Style) -> Option<String> {
+        let _turn = Turn::take(self.model.memory);
+        let json = print::print_from(&self.model, style, 0);
+        (text::depth(&json) <= MAX_SCHEMA_DEPTH).then(|| json.to_string())
+    }
+
+    pub(crate) fn decode_as(&self, payload: &[u8], notation: Notation) -> Result<String, InvalidPayload> {
+        read::decode(&self.model, payload, notation).map_err(|fault| self.invalid(fault))
+    }
+
+    pub(crate) fn encode_from(&self, json: &str, notation: Notation) -> Result<Vec<u8>, InvalidPayload> {
+        let _turn = admit_ordered(json)?;
+        // An empty array at the greatest depth is one more level of JSON.
+        let value = Json::parse(json, MAX_PAYLOAD_DEPTH + 1)
+            .map_err(|error| InvalidPayload(format!("the value is not valid JSON: {error}")))?;
+        let payload = write::encode(&self.model, &value, json.len(), notation).map_err(|fault| self.invalid(fault))?;
+        // What is written has to be within the limits of reading.
+        self.validate(&payload)?;
+        Ok(payload)
     }
 
     fn invalid(&self, fault: Fault) -> InvalidPayload {
@@ -52,9 +99,11 @@ impl AvroSchema {
 
 impl Dialect for AvroSchema {
     fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
-        let schema = Self::parse_with_any_defaults(text, imports)?;
-        defaults::check(&schema.model).map_err(InvalidSchema)?;
-        Ok(schema)
+        Self::parse_with(Checks::All, text, imports)
+    }
+
+    fn memory(&self) -> usize {
+        self.model.memory + self.canonical.capacity()
     }
 
     fn canonical_text(&self) -> String {
@@ -82,16 +131,10 @@ impl Dialect for AvroSchema {
     }
 
     fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
-        read::decode(&self.model, payload).map_err(|fault| self.invalid(fault))
+        self.decode_as(payload, Notation::Standard)
     }
 
     fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
-        // An empty array at the greatest depth is one more level of JSON.
-        let value = Json::parse(json, MAX_PAYLOAD_DEPTH + 1)
-            .map_err(|error| InvalidPayload(format!("the value is not valid JSON: {error}")))?;
-        let payload = write::encode(&self.model, &value, json.len()).map_err(|fault| self.invalid(fault))?;
-        // What is written has to be within the limits of reading.
-        self.validate(&payload)?;
-        Ok(payload)
+        self.encode_from(json, Notation::Standard)
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Index;
 
 use crate::ordered::Json;
+use crate::readable::logical::Logical;
 
 pub(super) type TypeId = usize;
 
@@ -24,6 +25,8 @@ pub(super) struct Model {
     pub root: TypeId,
     /// The named types before this one come from imports.
     pub first_own: TypeId,
+    /// An upper estimate of the bytes that the model holds.
+    pub memory: usize,
 }
 
 impl Index<TypeId> for Model {
@@ -41,12 +44,25 @@ pub(super) struct Type {
     pub name: Option<Name>,
     pub doc: Option<String>,
     pub aliases: Vec<Name>,
+    pub logical: Option<Logical>,
     pub attributes: Attributes,
 }
 
 impl Type {
     pub fn new(kind: Kind) -> Self {
-        Self { kind, name: None, doc: None, aliases: Vec::new(), attributes: Vec::new() }
+        Self { kind, name: None, doc: None, aliases: Vec::new(), logical: None, attributes: Vec::new() }
+    }
+
+    /// What it holds beyond the JSON that it was made from. A map allocates room for 11 entries.
+    pub fn added_memory(&self) -> usize {
+        let of_names = |names: &Positions| 400 + names.keys().map(|name| 100 + name.len()).sum::<usize>();
+        size_of::<Self>()
+            + match &self.kind {
+                Kind::Union(Union { positions, .. })
+                | Kind::Record(Record { positions, .. })
+                | Kind::Enum(Enum { positions, .. }) => of_names(positions),
+                _ => 0,
+            }
     }
 
     /// What tells it from the other branches of a union.
@@ -114,6 +130,13 @@ pub(super) type Positions = BTreeMap<String, usize>;
 pub(super) struct Union {
     pub branches: Vec<TypeId>,
     pub positions: Positions,
+}
+
+impl Union {
+    /// Whether at most one branch is not `null`, so that a value needs no tag.
+    pub fn is_optional(&self) -> bool {
+        self.branches.len() <= 1 + usize::from(self.positions.contains_key("null"))
+    }
 }
 
 #[derive(Debug, Clone)]

@@ -7,8 +7,9 @@ use super::fault::{Fault, quote, summary};
 use super::model::{
     Attributes, Enum, Field, Kind, Model, Name, PRIMITIVES, Positions, Record, Type, TypeId, Union, primitive,
 };
-use super::text;
-use crate::format::{Import, MAX_SCHEMA_BYTES, MAX_SCHEMA_DEPTH};
+use super::{logical, text};
+use crate::format::{Import, MAX_SCHEMA_BYTES};
+use crate::memory::read_document;
 use crate::ordered::Json;
 
 const MAX_NAME_BYTES: usize = 1000;
@@ -21,14 +22,20 @@ const TYPE_KEYS: [&str; 10] =
     ["type", "name", "namespace", "doc", "aliases", "fields", "symbols", "items", "values", "size"];
 const FIELD_KEYS: [&str; 6] = ["name", "type", "doc", "default", "order", "aliases"];
 
-pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Model, String> {
+/// The names in imports are never checked, because a registry has accepted them.
+pub(super) fn parse(text: &str, imports: &[Import<'_>], checks_names: bool) -> Result<Model, String> {
     let mut parser = Parser { types: PRIMITIVES.map(Type::new).into(), ..Parser::default() };
     for import in imports {
         parser.document(import.text).map_err(|error| format!("in the reference {}: {error}", quote(import.name)))?;
     }
     let first_own = parser.types.len();
+    parser.checks_names = checks_names;
     let root = parser.document(text)?;
-    Ok(Model { types: parser.types, root, first_own })
+    parser.types.shrink_to_fit();
+    let memory =
+        parser.memory + parser.bytes_of_full_names + parser.types.iter().map(Type::added_memory).sum::<usize>();
+    logical::annotate(&mut parser.types);
+    Ok(Model { types: parser.types, root, first_own, memory })
 }
 
 #[derive(Default)]
@@ -40,12 +47,14 @@ struct Parser {
     /// The records around what is being read.
     enclosing: Vec<Name>,
     bytes_of_full_names: usize,
+    /// Of the JSON documents.
+    memory: usize,
+    checks_names: bool,
 }
 
 impl Parser {
     fn document(&mut self, text: &str) -> Result<TypeId, String> {
-        let json = Json::parse(&text::without_comments(text), MAX_SCHEMA_DEPTH)
-            .map_err(|error| format!("the schema is not valid JSON: {error}"))?;
+        let json = read_document(&text::without_comments(text), &mut self.memory, "the schema is not valid JSON")?;
         let name = optional_text(&json, "name").filter(|name| name.len() <= MAX_NAME_BYTES).unwrap_or("");
         let root = self.any_type(&json, "").map_err(|fault| fault.describe(Name::new(name, "").simple()))?;
         match self.undefined.first() {
@@ -127,7 +136,7 @@ impl Parser {
 
     fn definition(&mut self, json: &Json, type_name: &str, namespace: &str) -> Result<TypeId, Fault> {
         let name = self.name(required_text(json, "name")?, optional_text(json, "namespace").unwrap_or(namespace))?;
-        if !name.full().split('.').all(is_name) {
+        if name.simple().is_empty() || (self.checks_names && !name.full().split('.').all(is_name)) {
             return Err(invalid_name(name.full()));
         }
         if primitive(name.full()).is_some() {
@@ -138,7 +147,7 @@ impl Parser {
         let kind = match type_name {
             "enum" => {
                 attributes.retain(|(key, _)| key != "default");
-                Kind::Enum(enumeration(json)?)
+                Kind::Enum(enumeration(json, self.checks_names)?)
             }
             "fixed" => Kind::Fixed(size(json)?),
             _ => Kind::Record(self.record(json, type_name == "error", name.namespace())?),
@@ -147,11 +156,11 @@ impl Parser {
         let mut aliases = Vec::new();
         for alias in alias_texts(json)? {
             let alias = self.name(alias, name.namespace())?;
-            check_name(alias.simple())?;
+            check_name(alias.simple(), self.checks_names)?;
             aliases.push(alias);
         }
         let doc = optional_text(json, "doc").map(str::to_owned);
-        let new = Type { kind, name: Some(name.clone()), doc, aliases: distinct(aliases), attributes };
+        let new = Type { kind, name: Some(name.clone()), doc, aliases: distinct(aliases), logical: None, attributes };
         let id = self.id_of(name);
         if self.undefined.remove(&id) {
             self.types[id] = new;
@@ -165,10 +174,11 @@ impl Parser {
         let mut fields = Vec::new();
         for field in required_array(json, "fields")? {
             let name = optional_text(field, "name").ok_or_else(|| Fault::new("a field needs a string as \"name\""))?;
-            check_name(name)?;
+            check_name(name, self.checks_names)?;
             fields.push(self.field(field, name, namespace).map_err(|fault| fault.in_field(name))?);
         }
         let positions = positions(fields.iter().map(|field| field.name.as_str()), "the record has the field")?;
+        fields.shrink_to_fit();
         Ok(Record { is_error, fields, positions })
     }
 
@@ -223,9 +233,9 @@ impl Parser {
     }
 }
 
-fn enumeration(json: &Json) -> Result<Enum, Fault> {
+fn enumeration(json: &Json, checks_names: bool) -> Result<Enum, Fault> {
     let symbols = texts(json, "symbols")?;
-    symbols.iter().copied().try_for_each(check_name)?;
+    symbols.iter().try_for_each(|symbol| check_name(symbol, checks_names))?;
     let positions = positions(symbols.iter().copied(), "the enum has the symbol")?;
     let default = optional_text(json, "default");
     if let Some(default) = default.filter(|default| !positions.contains_key(*default)) {
@@ -270,9 +280,9 @@ fn is_name(name: &str) -> bool {
     name.starts_with(|c: char| c == '_' || c.is_alphabetic()) && name.chars().all(|c| c == '_' || c.is_alphanumeric())
 }
 
-fn check_name(name: &str) -> Result<(), Fault> {
+fn check_name(name: &str, checks_syntax: bool) -> Result<(), Fault> {
     check_length(name)?;
-    if is_name(name) { Ok(()) } else { Err(invalid_name(name)) }
+    if !checks_syntax || is_name(name) { Ok(()) } else { Err(invalid_name(name)) }
 }
 
 fn check_length(name: &str) -> Result<(), Fault> {

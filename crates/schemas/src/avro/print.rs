@@ -14,7 +14,12 @@ pub(super) enum Style {
 
 /// A result that is deeper than [`MAX_SCHEMA_DEPTH`] may be incomplete.
 pub(super) fn print(model: &Model, style: Style) -> Json {
-    let defined = (0..model.types.len()).map(|id| id < model.first_own).collect();
+    print_from(model, style, model.first_own)
+}
+
+/// Defines the named types from `first` on, and only names the others.
+pub(super) fn print_from(model: &Model, style: Style, first: TypeId) -> Json {
+    let defined = (0..model.types.len()).map(|id| id < first).collect();
     Printer { model, style, defined }.any_type(model.root, "", 0)
 }
 

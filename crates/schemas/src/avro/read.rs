@@ -4,9 +4,13 @@ use std::fmt::{self, Display, Write};
 
 use super::fault::{Fault, quote};
 use super::model::{Kind, Model, Record, TypeId, Union};
-use super::{MAX_OUTPUT_BYTES, text};
+use super::text;
 use crate::format::MAX_PAYLOAD_DEPTH;
+use crate::memory::max_output_bytes;
 use crate::ordered::Quoted;
+use crate::readable::decimal::Decimal;
+use crate::readable::logical::Logical;
+use crate::readable::{Notation, uuid};
 
 /// Nulls and empty records take no bytes, so a payload's size does not bound their number. It may
 /// have this many, and [`EMPTY_VALUES_PER_BYTE`] more for each of its bytes.
@@ -15,11 +19,11 @@ const EMPTY_VALUES_PER_BYTE: usize = 8;
 
 /// Allocates only for a fault.
 pub(super) fn validate(model: &Model, payload: &[u8]) -> Result<(), Fault> {
-    read(model, payload, ())
+    read(model, payload, Notation::Standard, ())
 }
 
-pub(super) fn decode(model: &Model, payload: &[u8]) -> Result<String, Fault> {
-    read(model, payload, JsonText(String::new())).map(|json| json.0)
+pub(super) fn decode(model: &Model, payload: &[u8], notation: Notation) -> Result<String, Fault> {
+    read(model, payload, notation, JsonText(String::new(), max_output_bytes(payload.len()))).map(|json| json.0)
 }
 
 /// The branch that a payload of a union has.
@@ -27,14 +31,18 @@ pub(super) fn branch_of(union: &Union, payload: &[u8]) -> Option<TypeId> {
     Input(payload).choice(&union.branches, "branches").ok().copied()
 }
 
-fn read<O: Output>(model: &Model, payload: &[u8], mut output: O) -> Result<O, Fault> {
+fn read<O: Output>(model: &Model, payload: &[u8], notation: Notation, mut output: O) -> Result<O, Fault> {
     // Serializers write a schema that is just `bytes` without a length.
     if matches!(model[model.root].kind, Kind::Bytes) {
-        output.put(Latin1(payload))?;
+        let logical = model[model.root].logical.filter(|_| notation == Notation::Readable);
+        match logical.and_then(|logical| logical_bytes(logical, payload)) {
+            Some(json) => output.put(json)?,
+            None => output.put(Latin1(payload))?,
+        }
         return Ok(output);
     }
     let empty_values_left = EMPTY_VALUES + payload.len() * EMPTY_VALUES_PER_BYTE;
-    let mut reader = Reader { model, input: Input(payload), output, empty_values_left };
+    let mut reader = Reader { model, notation, input: Input(payload), output, empty_values_left };
     reader.value(model.root, 0)?;
     match reader.input.0.len() {
         0 => Ok(reader.output),
@@ -52,17 +60,18 @@ impl Output for () {
     }
 }
 
-struct JsonText(String);
+/// With the most bytes that it may have.
+struct JsonText(String, usize);
 
 impl Write for JsonText {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        if self.0.len() + text.len() > MAX_OUTPUT_BYTES { Err(fmt::Error) } else { self.0.write_str(text) }
+        if self.0.len() + text.len() > self.1 { Err(fmt::Error) } else { self.0.write_str(text) }
     }
 }
 
 impl Output for JsonText {
     fn put(&mut self, text: impl Display) -> Result<(), Fault> {
-        write!(self, "{text}").map_err(|_| Fault::limit(format!("the JSON has more than {MAX_OUTPUT_BYTES} bytes")))
+        write!(self, "{text}").map_err(|_| Fault::limit(format!("the JSON has more than {} bytes", self.1)))
     }
 }
 
@@ -141,6 +150,34 @@ impl<'a> Input<'a> {
         let choice = usize::try_from(index).ok().and_then(|index| choices.get(index));
         choice.ok_or_else(|| Fault::new(format!("the index is {index}, but there are {} {plural}", choices.len())))
     }
+
+    /// The JSON for a logical type. `None` if the value has to be shown as its underlying type.
+    fn logical(&mut self, logical: Logical, kind: &Kind) -> Option<String> {
+        match (logical, kind) {
+            (Logical::Time(temporal), _) => {
+                let count = self.varint(if matches!(kind, Kind::Int) { 32 } else { 64 }).ok()?;
+                Some(format!("\"{}\"", temporal.show(count)?))
+            }
+            (Logical::VariableScaleDecimal, _) => {
+                let scale = self.varint(32).ok()?.try_into().ok()?;
+                Some(Decimal::from_bytes(self.bytes().ok()?, scale)?.to_string())
+            }
+            (_, Kind::Bytes) => logical_bytes(logical, self.bytes().ok()?),
+            (_, Kind::Fixed(size)) => logical_bytes(logical, self.take(*size).ok()?),
+            _ => None,
+        }
+    }
+}
+
+fn logical_bytes(logical: Logical, bytes: &[u8]) -> Option<String> {
+    let mut inner = Input(bytes);
+    let (unscaled, scale) = match logical {
+        Logical::Uuid => return Some(format!("\"{}\"", uuid::show(bytes.try_into().ok()?))),
+        Logical::Decimal { scale, .. } => (bytes, scale),
+        Logical::BigDecimal => (inner.bytes().ok()?, inner.varint(32).ok()?.try_into().ok()?),
+        Logical::VariableScaleDecimal | Logical::Time(_) => return None,
+    };
+    Some(Decimal::from_bytes(unscaled, scale)?.to_string())
 }
 
 fn ends_early() -> Fault {
@@ -149,6 +186,7 @@ fn ends_early() -> Fault {
 
 struct Reader<'a, O> {
     model: &'a Model,
+    notation: Notation,
     input: Input<'a>,
     output: O,
     empty_values_left: usize,
@@ -158,6 +196,15 @@ impl<O: Output> Reader<'_, O> {
     fn value(&mut self, id: TypeId, depth: usize) -> Result<(), Fault> {
         if depth > MAX_PAYLOAD_DEPTH {
             return Err(Fault::too_deep());
+        }
+        if self.notation == Notation::Readable
+            && let Some(logical) = self.model[id].logical
+        {
+            let mut ahead = Input(self.input.0);
+            if let Some(json) = ahead.logical(logical, &self.model[id].kind) {
+                self.input = ahead;
+                return self.output.put(json);
+            }
         }
         let bytes_before = self.input.0.len();
         match &self.model[id].kind {
@@ -205,6 +252,9 @@ impl<O: Output> Reader<'_, O> {
         let branch = &self.model[id];
         if matches!(branch.kind, Kind::Null) {
             return self.output.put("null");
+        }
+        if self.notation == Notation::Readable && union.is_optional() {
+            return self.value(id, depth + 1);
         }
         self.output.put('{')?;
         self.key(branch.tag())?;

@@ -1,11 +1,17 @@
 //! Writes Avro's binary encoding from JSON. A union's value is `{"tag": value}`, or the bare value
 //! if only one branch takes it.
 
-use super::fault::{Fault, list, quote, summary};
+use raftsman_types::listed;
+
+use super::fault::{Fault, MAX_LISTED, quote, summary};
 use super::model::{Kind, Model, Record, TypeId, Union};
-use super::{MAX_OUTPUT_BYTES, text};
+use super::text;
 use crate::format::MAX_PAYLOAD_DEPTH;
+use crate::memory::max_output_bytes;
 use crate::ordered::Json;
+use crate::readable::decimal::Decimal;
+use crate::readable::logical::Logical;
+use crate::readable::{Notation, uuid};
 
 /// Defaults within defaults, and bare values of unions of similar records, make the work
 /// exponential. It may take this many steps, and [`STEPS_PER_BYTE`] more for each byte of JSON.
@@ -15,13 +21,19 @@ const STEPS_PER_BYTE: usize = 16;
 /// How much of a string or a number counts as a step.
 const BYTES_PER_STEP: usize = 16;
 
-pub(super) fn encode(model: &Model, value: &Json, json_bytes: usize) -> Result<Vec<u8>, Fault> {
+pub(super) fn encode(model: &Model, value: &Json, json_bytes: usize, notation: Notation) -> Result<Vec<u8>, Fault> {
+    let mut writer = Writer {
+        model,
+        output: Vec::new(),
+        max_bytes: max_output_bytes(json_bytes),
+        steps_left: STEPS + json_bytes * STEPS_PER_BYTE,
+    };
+    writer.value(model.root, value, Context { depth: 0, is_default: false, notation })?;
     // Serializers write a schema that is just `bytes` without a length.
-    if let (Kind::Bytes, Json::String(text)) = (&model[model.root].kind, value) {
-        return latin1(text);
+    if matches!(model[model.root].kind, Kind::Bytes) {
+        let last_of_length = writer.output.iter().take_while(|byte| **byte >= 0x80).count();
+        writer.output.drain(..=last_of_length);
     }
-    let mut writer = Writer { model, output: Vec::new(), steps_left: STEPS + json_bytes * STEPS_PER_BYTE };
-    writer.value(model.root, value, Context { depth: 0, is_default: false })?;
     Ok(writer.output)
 }
 
@@ -31,18 +43,20 @@ struct Context {
     /// In a default, unions have no tags and mean their first branch that fits, and unknown fields
     /// are ignored.
     is_default: bool,
+    notation: Notation,
 }
 
 struct Writer<'a> {
     model: &'a Model,
     output: Vec<u8>,
+    max_bytes: usize,
     steps_left: usize,
 }
 
 impl Writer<'_> {
     fn spend(&mut self, steps: usize) -> Result<(), Fault> {
-        if self.output.len() > MAX_OUTPUT_BYTES {
-            return Err(Fault::limit(format!("the payload has more than {MAX_OUTPUT_BYTES} bytes")));
+        if self.output.len() > self.max_bytes {
+            return Err(Fault::limit(format!("the payload has more than {} bytes", self.max_bytes)));
         }
         self.steps_left = self.steps_left.checked_sub(steps).ok_or_else(|| {
             Fault::limit("encoding takes too many steps; tag the values of unions, and rely on fewer defaults")
@@ -57,6 +71,16 @@ impl Writer<'_> {
         let length = if let Json::String(text) | Json::Number(text) = value { text.len() } else { 0 };
         self.spend(1 + length / BYTES_PER_STEP)?;
         let expected = &self.model[id];
+        if context.notation == Notation::Readable
+            && let Some(logical) = expected.logical
+            && let Json::String(text) | Json::Number(text) = value
+            // A time can also be given as the stored integer.
+            && !matches!((logical, value), (Logical::Time(_), Json::Number(_)))
+        {
+            return self
+                .logical(logical, &expected.kind, text)
+                .map_err(|why| Fault::new(format!("{why} (found {})", summary(value))));
+        }
         let misfit = || Fault::new(format!("expected {}, found {}", expected.describe(), summary(value)));
         let inner = Context { depth: context.depth + 1, ..context };
         match (&expected.kind, value) {
@@ -91,6 +115,43 @@ impl Writer<'_> {
             (Kind::Union(union), Json::Null) => self.bare(union, value, context)?,
             (Kind::Union(union), _) => self.union(union, value, inner)?,
             _ => return Err(misfit()),
+        }
+        Ok(())
+    }
+
+    fn logical(&mut self, logical: Logical, kind: &Kind, text: &str) -> Result<(), String> {
+        let decimal = || Decimal::parse(text).ok_or_else(|| format!("expected {}", Decimal::EXPECTED));
+        let with_own_scale = || decimal().and_then(|it| Ok((it.to_bytes(it.scale, None)?, i64::from(it.scale))));
+        let uuid = || uuid::parse(text).ok_or_else(|| format!("expected {}", uuid::EXPECTED));
+        match (logical, kind) {
+            (Logical::Time(temporal), _) => self.long(temporal.parse(text)?),
+            (Logical::Uuid, Kind::Fixed(_)) => self.output.extend(uuid()?),
+            (Logical::Uuid, _) => {
+                // Java requires the hyphens.
+                let canonical = uuid::show(uuid()?);
+                self.bytes(if text.eq_ignore_ascii_case(&canonical) { text } else { &canonical }.as_bytes());
+            }
+            (Logical::Decimal { scale, precision }, Kind::Fixed(size)) => {
+                let unscaled = decimal()?.to_bytes(scale, precision)?;
+                let padding = size.checked_sub(unscaled.len()).filter(|_| *size <= self.max_bytes);
+                let padding = padding.ok_or_else(|| format!("the number cannot be stored in {size} bytes"))?;
+                self.steps_left = self.steps_left.saturating_sub(padding / BYTES_PER_STEP);
+                self.output
+                    .extend(std::iter::repeat_n(if unscaled[0] < 0x80 { 0 } else { 0xff }, padding).chain(unscaled));
+            }
+            (Logical::Decimal { scale, precision }, _) => self.bytes(&decimal()?.to_bytes(scale, precision)?),
+            (Logical::VariableScaleDecimal, _) => {
+                let (unscaled, scale) = with_own_scale()?;
+                self.long(scale);
+                self.bytes(&unscaled);
+            }
+            (Logical::BigDecimal, _) => {
+                let ((unscaled, scale), start) = (with_own_scale()?, self.output.len());
+                self.bytes(&unscaled);
+                self.long(scale);
+                let both = self.output.split_off(start);
+                self.bytes(&both);
+            }
         }
         Ok(())
     }
@@ -139,7 +200,11 @@ impl Writer<'_> {
         for (field, value) in record.fields.iter().zip(given) {
             match (value, &field.default) {
                 (Some(value), _) => self.value(field.type_id, value, context),
-                (None, Some(default)) => self.value(field.type_id, default, Context { is_default: true, ..context }),
+                (None, Some(default)) => self.value(
+                    field.type_id,
+                    default,
+                    Context { is_default: true, notation: Notation::Standard, ..context },
+                ),
                 (None, None) => Err(Fault::new("the field is missing and has no default")),
             }
             .map_err(|fault| fault.in_field(&field.name))?;
@@ -153,6 +218,13 @@ impl Writer<'_> {
             && let [(tag, tagged)] = members.as_slice()
             && let Some(&position) = union.positions.get(tag)
         {
+            // The readable notation shows such a value without a tag, so that meaning comes first.
+            if context.notation == Notation::Readable
+                && union.is_optional()
+                && self.try_branch(union, position, value, context)?.is_none()
+            {
+                return Ok(());
+            }
             let Some(fault) = self.try_branch(union, position, tagged, context)? else { return Ok(()) };
             // It may be a bare record or map whose only key happens to be a tag.
             return self.bare(union, value, context).map_err(|other| if other.is_limit() { other } else { fault });
@@ -204,7 +276,7 @@ impl Writer<'_> {
             (Some(_), _) => Ok(()),
             (None, Some(only)) if faults.is_empty() => Err(only),
             (None, _) => {
-                let tags = list(union.branches.iter().map(|&id| model[id].tag()));
+                let tags = listed(union.branches.iter().map(|&id| model[id].tag()), MAX_LISTED);
                 Err(Fault::new(format!("{} fits no branch of the union [{tags}]", summary(value))))
             }
         }

@@ -38,10 +38,6 @@ impl Decimal {
         Self::new(text.starts_with('-'), digits, exponent)
     }
 
-    pub(super) fn count(count: usize) -> Self {
-        Self::new(false, count as u128, 0)
-    }
-
     fn new(negative: bool, mut digits: u128, mut exponent: i64) -> Self {
         if digits == 0 {
             return Self::ZERO;

@@ -1,31 +1,58 @@
 //! JSON Schema, in drafts 4, 6, 7, 2019-09 and 2020-12.
 //!
-//! `parse` turns a schema of any draft into the graph of `model`. `validate` checks values against
-//! that graph, and `compare` checks whether one graph accepts all that another does. Both count
-//! their steps, because a few references can describe an exponential amount of work.
+//! `parse` turns a schema of any draft into the graph of `model`. `validator` has the `jsonschema`
+//! crate check values against that graph, and `compare` checks whether one graph accepts all that
+//! another does. Both count their steps, because a few references can describe an exponential
+//! amount of work.
 
 mod compare;
 mod decimal;
 mod model;
 mod parse;
 mod pattern;
-mod validate;
+mod validator;
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use crate::format::{Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema, MAX_PAYLOAD_DEPTH};
+use crate::memory::{admit_ordered, read_value, unreadable};
 use crate::ordered::Json;
-use model::{Graph, Id, ROOT};
+use model::{GaveUp, Graph, Id, ROOT};
+use validator::{Plan, Validator};
 
 pub struct JsonSchema {
     document: Json,
     graph: Graph,
+    /// Of the document and the graph.
+    parsed_memory: usize,
+    /// Compiled on first use, because most schemas are only compared and served.
+    validator: OnceLock<Result<Validator, GaveUp>>,
+}
+
+impl JsonSchema {
+    /// [`Dialect::validate`]. With `checks_formats`, strings must also satisfy the `format` keyword.
+    pub fn check(&self, payload: &[u8], checks_formats: bool) -> Result<(), InvalidPayload> {
+        let validator = self.validator.get_or_init(|| Validator::new(&Plan::new(&self.graph, ROOT)));
+        let validator = validator.as_ref().map_err(validator::unchecked)?;
+        let (_turn, mut value) = read_value(utf8(payload)?)?;
+        validator.validate(&mut value, payload.len(), checks_formats)
+    }
+
+    /// [`Dialect::problems_reading`], but optional properties may be added and removed in any object.
+    pub(crate) fn lenient_problems_reading(&self, writer: &Self) -> Vec<Incompatibility> {
+        compare::problems(&self.graph, &writer.graph, true)
+    }
 }
 
 impl Dialect for JsonSchema {
     fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
-        let (document, graph) = parse::parse(text, imports).map_err(InvalidSchema)?;
-        Ok(Self { document, graph })
+        let (document, graph, parsed_memory) = parse::parse(text, imports).map_err(InvalidSchema)?;
+        Ok(Self { document, graph, parsed_memory, validator: OnceLock::new() })
+    }
+
+    fn memory(&self) -> usize {
+        self.parsed_memory + Plan::new(&self.graph, ROOT).memory().unwrap_or(0)
     }
 
     fn canonical_text(&self) -> String {
@@ -41,31 +68,31 @@ impl Dialect for JsonSchema {
     }
 
     fn problems_reading(&self, writer: &Self) -> Vec<Incompatibility> {
-        compare::problems(&self.graph, &writer.graph)
+        compare::problems(&self.graph, &writer.graph, false)
     }
 
     fn validate(&self, payload: &[u8]) -> Result<(), InvalidPayload> {
-        validate::validate(&self.graph, &read(payload)?, payload.len())
+        self.check(payload, false)
     }
 
     /// Also shows JSON that breaks the schema, as most serializers write it without a check.
     fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
-        let mut value = read(payload)?;
+        let text = utf8(payload)?;
+        let _turn = admit_ordered(text)?;
+        let mut value = Json::parse(text, MAX_PAYLOAD_DEPTH).map_err(unreadable)?;
         arrange(&self.graph, vec![ROOT], &mut value);
         Ok(value.to_string())
     }
 
     fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
-        let value = read(json.as_bytes())?;
-        validate::validate(&self.graph, &value, json.len())?;
-        Ok(value.to_string().into_bytes())
+        self.validate(json.as_bytes())?;
+        let _turn = admit_ordered(json)?;
+        Ok(Json::parse(json, MAX_PAYLOAD_DEPTH).map_err(unreadable)?.to_string().into_bytes())
     }
 }
 
-fn read(payload: &[u8]) -> Result<Json, InvalidPayload> {
-    let text = str::from_utf8(payload).map_err(|error| InvalidPayload(format!("the value is not UTF-8: {error}")))?;
-    Json::parse(text, MAX_PAYLOAD_DEPTH)
-        .map_err(|error| InvalidPayload(format!("the value cannot be read as JSON: {error}")))
+fn utf8(payload: &[u8]) -> Result<&str, InvalidPayload> {
+    str::from_utf8(payload).map_err(|error| InvalidPayload(format!("the value is not UTF-8: {error}")))
 }
 
 /// Puts the properties that the schemas declare first, in their order. The others keep theirs.

@@ -70,11 +70,15 @@ impl Types {
         (0..7).map(|bit| Self(1 << bit)).filter(move |one| self.overlaps(*one))
     }
 
-    /// Such as "null or string".
-    pub(super) fn describe(self) -> String {
+    pub(super) fn names(self) -> Vec<&'static str> {
         let left_out = if self.overlaps(Self::FRACTION) { "integer" } else { "number" };
         let named = Self::NAMES.iter().filter(|(name, types)| self.overlaps(*types) && *name != left_out);
-        let names: Vec<_> = named.map(|(name, _)| *name).collect();
+        named.map(|(name, _)| *name).collect()
+    }
+
+    /// Such as "null or string".
+    pub(super) fn describe(self) -> String {
+        let names = self.names();
         if names.is_empty() { "nothing".to_owned() } else { names.join(" or ") }
     }
 }
@@ -163,11 +167,11 @@ impl Bound {
 }
 
 /// The keywords of a schema that have no schemas in them.
-#[derive(Default, PartialEq)]
+#[derive(Clone, Default, PartialEq)]
 pub(super) struct Assertions {
     pub types: Types,
-    /// `enum` and `const`, by [`identity`].
-    pub values: Option<BTreeMap<String, Constant>>,
+    /// `enum` and `const`, by [`identity`], each with its type.
+    pub values: Option<BTreeMap<String, Types>>,
     pub bounds: Vec<Bound>,
     pub multiple_of: Option<Decimal>,
     pub pattern: Option<Arc<Pattern>>,
@@ -176,17 +180,8 @@ pub(super) struct Assertions {
     pub max_contains: Option<Decimal>,
     pub required: BTreeSet<String>,
     pub dependent_required: BTreeMap<String, BTreeSet<String>>,
-    /// The texts of keywords that we do not check and some clients do, such as `format`.
+    /// The texts of keywords that are not checked by default and that some clients check, such as `format`.
     pub unchecked: BTreeMap<&'static str, String>,
-}
-
-/// Equal to all others, because its [`identity`] stands beside it and decides.
-pub(super) struct Constant(pub Json);
-
-impl PartialEq for Constant {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
 }
 
 #[derive(Clone, Copy)]
@@ -195,7 +190,7 @@ pub(super) struct Property {
     pub position: usize,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Node {
     pub asserts: Assertions,
     /// No value of another type is valid, given all schemas that apply to the same value.
@@ -205,6 +200,8 @@ pub(super) struct Node {
     pub alias_of: Option<Id>,
     /// About the bytes that `asserts` and the links take, as a measure of work.
     pub size: usize,
+    /// The longest chain of schemas that apply to the same value, without aliases.
+    pub chain: usize,
 
     pub refs: Vec<Id>,
     pub all_of: Vec<Id>,
@@ -274,6 +271,39 @@ impl Node {
         links.extend(self.pattern_properties.iter().map(|(pattern, id)| ("patternProperties", pattern.text(), *id)));
         links
     }
+
+    /// The targets of [`links`](Self::links), in another order.
+    pub(super) fn targets_mut(&mut self) -> Vec<&mut Id> {
+        let lists = [&mut self.refs, &mut self.all_of, &mut self.any_of, &mut self.one_of, &mut self.prefix_items];
+        let mut targets: Vec<_> = lists.into_iter().flatten().collect();
+        for single in [
+            &mut self.not,
+            &mut self.additional_properties,
+            &mut self.unevaluated_properties,
+            &mut self.property_names,
+            &mut self.additional_items,
+            &mut self.unevaluated_items,
+            &mut self.contains,
+        ] {
+            targets.extend(single);
+        }
+        targets.extend(self.condition.iter_mut().flatten());
+        targets.extend(self.dependent_schemas.values_mut());
+        targets.extend(self.properties.values_mut().map(|property| &mut property.schema));
+        targets.extend(self.pattern_properties.iter_mut().map(|(_, id)| id));
+        targets
+    }
+
+    /// An upper estimate. A map allocates room for 11 entries, and a vector for 4.
+    pub(super) fn memory(&self) -> usize {
+        let Assertions { values, required, dependent_required, unchecked, bounds, pattern, .. } = &self.asserts;
+        let mut maps = vec![self.properties.len(), self.dependent_schemas.len(), required.len(), unchecked.len()];
+        maps.extend([values.as_ref().map_or(0, BTreeMap::len), dependent_required.len()]);
+        maps.extend(dependent_required.values().map(BTreeSet::len));
+        let in_maps: usize = maps.into_iter().filter(|length| *length > 0).map(|length| 400 + 100 * length).sum();
+        let in_lists = 200 * (bounds.len() + self.pattern_properties.len() + usize::from(pattern.is_some()));
+        size_of::<Self>() + self.size + in_maps + in_lists
+    }
 }
 
 fn unnamed<'a>(lists: &[(&'static str, &[Id])]) -> Vec<Link<'a>> {
@@ -303,6 +333,7 @@ pub(super) fn identity(value: &Json) -> String {
 pub(super) struct GaveUp(pub String);
 
 /// The work that a check may still do. A step is about one schema applied to one value.
+#[derive(Default)]
 pub(super) struct Budget(pub usize);
 
 impl Budget {

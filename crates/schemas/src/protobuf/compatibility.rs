@@ -93,13 +93,14 @@ impl<'a> Comparison<'a> {
         self.report(rule, path, format!("the reader has {new} and the writer {old}; give the new field a new number"));
     }
 
-    /// A oneof may go as a whole, or change its name. One that stays must keep its members.
+    /// A oneof may go as a whole, or change its name. The members of one that stays may move out
+    /// of it, but must remain in the message.
     fn removed_from_oneofs(&mut self, name: &str, read: &Message, written: &Message) {
         let by_name: BTreeMap<_, _> = read.oneofs.iter().zip(0..).collect();
         let new_oneof = |old: &Field| read.field(old.number).and_then(|field| field.oneof);
         for (oneof, members) in oneofs(written) {
             let successor = by_name.get(oneof).copied().or_else(|| members.iter().find_map(|old| new_oneof(old)));
-            for old in members.iter().filter(|old| successor.is_some() && new_oneof(old) != successor) {
+            for old in members.iter().filter(|old| successor.is_some() && read.field(old.number).is_none()) {
                 let why = format!("the reader's oneof {oneof} lacks the writer's field {}; keep it there", old.number);
                 self.report("ONEOF_FIELD_REMOVED", &join(name, &old.name), why);
             }

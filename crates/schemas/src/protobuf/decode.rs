@@ -11,19 +11,30 @@ use prost_reflect::prost_types::field_descriptor_proto::Type;
 use prost_reflect::prost_types::{Duration, Timestamp};
 
 use super::encode::snake_case;
+use super::logical;
 use super::types::{Field, JsonForm, Message, Types, camel_case};
 use super::validate::{self, Fault};
 use super::wire::{Reader, Value, Wire, unzigzag};
+use crate::memory::max_output_bytes;
+use crate::readable::Notation;
 
-/// A field's name is repeated for each value, so JSON can be far larger than its payload.
-const MAX_JSON_BYTES: usize = 64 << 20;
+/// How many occurrences of fields the messages that are open may have. Each takes up to 64 bytes.
+const MAX_OCCURRENCES: usize = 1 << 20;
+const OCCURRENCES_PER_MAP_ENTRY: usize = 3;
 
 pub const TIMESTAMP_SECONDS: std::ops::RangeInclusive<i64> = -62_135_596_800..=253_402_300_799;
 pub const DURATION_SECONDS: std::ops::RangeInclusive<i64> = -315_576_000_000..=315_576_000_000;
 
-pub fn json(types: &Types, message: &Message, body: &[u8], shows_zeros: bool) -> Result<String, Fault> {
+pub fn json(
+    types: &Types,
+    message: &Message,
+    body: &[u8],
+    shows_zeros: bool,
+    notation: Notation,
+) -> Result<String, Fault> {
     validate::message(types, message, body, 1)?;
-    let mut decoder = Decoder { types, shows_zeros, json: String::new() };
+    let mut decoder =
+        Decoder { types, shows_zeros, notation, json: String::new(), max_bytes: max_output_bytes(body.len()), held: 0 };
     decoder.message(message, &[Value::bytes(body)], 1)?;
     Ok(decoder.json)
 }
@@ -32,7 +43,7 @@ pub fn json(types: &Types, message: &Message, body: &[u8], shows_zeros: bool) ->
 type Fields<'a> = BTreeMap<usize, Vec<Value<'a>>>;
 
 /// The parts of a message merge, and the last member of a oneof wins.
-fn gather<'a>(message: &Message, parts: &[Value<'a>]) -> Result<Fields<'a>, Fault> {
+fn gather<'a>(message: &Message, parts: &[Value<'a>], held: &mut usize) -> Result<Fields<'a>, Fault> {
     let (mut fields, mut chosen) = (Fields::new(), BTreeMap::new());
     for part in parts {
         let mut reader = Reader(part.bytes);
@@ -41,6 +52,10 @@ fn gather<'a>(message: &Message, parts: &[Value<'a>]) -> Result<Fields<'a>, Faul
             let earlier = message.fields[index].oneof.and_then(|oneof| chosen.insert(oneof, index));
             if let Some(earlier) = earlier.filter(|earlier| *earlier != index) {
                 fields.remove(&earlier);
+            }
+            *held += if message.fields[index].is_map { OCCURRENCES_PER_MAP_ENTRY } else { 1 };
+            if *held > MAX_OCCURRENCES {
+                return Err("the message has too many repeated values to be decoded within the memory limit".into());
             }
             fields.entry(index).or_default().push(value);
         }
@@ -63,14 +78,18 @@ fn string(text: &str) -> String {
 struct Decoder<'t> {
     types: &'t Types,
     shows_zeros: bool,
+    notation: Notation,
     json: String,
+    max_bytes: usize,
+    /// Counts towards [`MAX_OCCURRENCES`].
+    held: usize,
 }
 
 impl Decoder<'_> {
     /// Begins a member of the object or array that is open.
     fn separate(&mut self) -> Result<(), Fault> {
-        if self.json.len() > MAX_JSON_BYTES {
-            return Err(format!("the value takes more than {MAX_JSON_BYTES} bytes as JSON").into());
+        if self.json.len() > self.max_bytes {
+            return Err(format!("the value takes more than {} bytes as JSON", self.max_bytes).into());
         }
         if !self.json.ends_with(['{', '[']) {
             self.json.push(',');
@@ -86,8 +105,13 @@ impl Decoder<'_> {
     }
 
     fn message(&mut self, message: &Message, parts: &[Value<'_>], depth: usize) -> Result<(), Fault> {
-        let fields = gather(message, parts)?;
+        let fields = gather(message, parts, &mut self.held)?;
         let special = match message.json {
+            JsonForm::Object if self.notation == Notation::Readable => {
+                let field =
+                    |number| message.index_of(number).map_or(Value::ZERO, |index| last(occurrences(&fields, index)));
+                logical::show(&message.full_name, &field).map(|text| string(&text))
+            }
             JsonForm::Object => None,
             JsonForm::Unwrapped => return self.field(&message.fields[0], occurrences(&fields, 0), depth),
             JsonForm::Value => match fields.first_key_value() {
@@ -136,7 +160,8 @@ impl Decoder<'_> {
         };
         self.json += &format!("{{\"@type\":{}", string(&url));
         if packed.json == JsonForm::Object {
-            self.members(packed, &gather(packed, &[body])?, depth + 1)?;
+            let fields = gather(packed, &[body], &mut self.held)?;
+            self.members(packed, &fields, depth + 1)?;
         } else {
             self.key("value")?;
             self.message(packed, &[body], depth + 1)?;
@@ -174,7 +199,7 @@ impl Decoder<'_> {
     fn map(&mut self, entry: &Message, values: &[Value<'_>], depth: usize) -> Result<(), Fault> {
         let mut entries = BTreeMap::new();
         for value in values {
-            let mut fields = gather(entry, &[*value])?;
+            let mut fields = gather(entry, &[*value], &mut self.held)?;
             let key = self.scalar(&entry.fields[0], last(occurrences(&fields, 0)));
             let key = if key.starts_with('"') { key } else { string(&key) };
             entries.insert(key, fields.remove(&1).unwrap_or_default());
@@ -193,7 +218,8 @@ impl Decoder<'_> {
     fn single(&mut self, field: &Field, parts: &[Value<'_>], depth: usize) -> Result<(), Fault> {
         let types = self.types;
         if let Some(message) = types.target(field) {
-            return self.message(message, parts, depth + 1);
+            let held = self.held;
+            return self.message(message, parts, depth + 1).map(|()| self.held = held);
         }
         let text = self.scalar(field, last(parts));
         self.json += &text;

@@ -5,22 +5,25 @@ use std::collections::BTreeMap;
 use prost::Message as _;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{Duration, FieldMask, Timestamp};
-use serde_json::{Map, Value as Json};
 
-use super::brief;
 use super::decode::{DURATION_SECONDS, TIMESTAMP_SECONDS};
 use super::source::from_base64;
 use super::types::{Field, JsonForm, Message, Types, scalar_name};
 use super::validate::{Fault, check_depth, check_required, message_at};
 use super::wire::{Value, Wire, put_varint, zigzag};
+use super::{brief, logical};
 use crate::format::InvalidPayload;
+use crate::memory::admit_ordered;
+use crate::ordered::Json;
 
 pub fn payload(types: &Types, indexes: &[usize], json: &str) -> Result<Vec<u8>, InvalidPayload> {
     let mut message = message_at(types, None, indexes.first().copied().unwrap_or_default())?;
     for index in indexes.iter().skip(1) {
         message = message_at(types, Some(message), *index)?;
     }
-    let json = serde_json::from_str(json).map_err(|error| InvalidPayload(format!("the JSON is not valid: {error}")))?;
+    let _turn = admit_ordered(json)?;
+    let json =
+        Json::parse(json, usize::MAX).map_err(|error| InvalidPayload(format!("the JSON is not valid: {error}")))?;
     let mut payload = Vec::new();
     let listed = if indexes == [0] { &[][..] } else { indexes };
     for number in std::iter::once(&listed.len()).chain(listed) {
@@ -54,7 +57,9 @@ impl Encoder<'_> {
             (JsonForm::Value, Json::Bool(_)) => 3,
             (JsonForm::Value, Json::Object(_)) => 4,
             (JsonForm::Value, Json::Array(_)) => 5,
-            (JsonForm::Any, Json::Object(members)) if members.contains_key("@type") => return self.any(members, depth),
+            (JsonForm::Any, Json::Object(members)) if json.get("@type").is_some() => {
+                return self.any(json, members, depth);
+            }
             (_, Json::Object(members)) => return self.members(message, &mut members.iter(), depth),
             (JsonForm::Timestamp, _) => {
                 let time = json.as_str().and_then(|text| text.parse::<Timestamp>().ok());
@@ -70,7 +75,11 @@ impl Encoder<'_> {
                 let paths = text.split(',').filter(|path| !path.is_empty()).map(snake_case).collect();
                 return Ok(FieldMask { paths }.encode_to_vec());
             }
-            _ => return Err(expected("an object", json)),
+            _ => {
+                let fields = logical::fields(&message.full_name, json.as_str().unwrap_or_default());
+                let fields = fields.map_err(|what| expected(what, json))?.to_string();
+                return self.message(message, &Json::parse(&fields, 1).map_err(|error| error.to_string())?, depth);
+            }
         };
         let mut out = Vec::new();
         self.field(&message.fields[only_field], json, depth, &mut out)?;
@@ -80,14 +89,14 @@ impl Encoder<'_> {
     fn members(
         &self,
         message: &Message,
-        members: &mut dyn Iterator<Item = (&String, &Json)>,
+        members: &mut dyn Iterator<Item = &(String, Json)>,
         depth: usize,
     ) -> Result<Vec<u8>, Fault> {
         let (mut fields, mut chosen) = (BTreeMap::new(), BTreeMap::new());
         for (name, json) in members {
             let field = message.field_named(name).ok_or_else(|| format!("there is no field \"{}\"", brief(name)))?;
             let is_value = self.types.target(field).is_some_and(|target| target.json == JsonForm::Value);
-            if json.is_null() && (field.is_repeated() || !(is_value || self.types.is_null_value(field))) {
+            if *json == Json::Null && (field.is_repeated() || !(is_value || self.types.is_null_value(field))) {
                 continue;
             }
             if fields.insert(field.number, (field, json)).is_some() {
@@ -106,13 +115,13 @@ impl Encoder<'_> {
         Ok(out)
     }
 
-    fn any(&self, members: &Map<String, Json>, depth: usize) -> Result<Vec<u8>, Fault> {
-        let url = members.get("@type").unwrap_or(&Json::Null);
+    fn any(&self, object: &Json, members: &[(String, Json)], depth: usize) -> Result<Vec<u8>, Fault> {
+        let url = object.get("@type").unwrap_or(&Json::Null);
         let text = url.as_str().unwrap_or_default();
         let packed = text.rsplit_once('/').and_then(|(_, name)| self.types.message(name));
         let packed = packed.ok_or_else(|| expected("the URL of a message that the schema has or imports", url))?;
         check_depth(depth + 1)?;
-        let body = match members.get("value") {
+        let body = match object.get("value") {
             _ if packed.json == JsonForm::Object => {
                 self.members(packed, &mut members.iter().filter(|(name, _)| *name != "@type"), depth + 1)?
             }
@@ -126,7 +135,11 @@ impl Encoder<'_> {
         let mut buffer = Vec::new();
         if field.is_map {
             let entry = &self.types.messages[field.target];
-            for (key, json) in json.as_object().ok_or_else(|| expected("an object", json))? {
+            let Json::Object(members) = json else { return Err(expected("an object", json)) };
+            // Equal maps must give equal bytes, because the bytes of a key choose its partition.
+            let mut members: Vec<_> = members.iter().collect();
+            members.sort_by_key(|(key, _)| key);
+            for (key, json) in members {
                 check_depth(depth + 1)?;
                 let key = match key.parse::<bool>() {
                     Ok(key) if entry.fields[0].kind == Type::Bool => Json::Bool(key),
@@ -139,7 +152,8 @@ impl Encoder<'_> {
             }
         } else if field.is_repeated() {
             let mut packed = Vec::new();
-            for json in json.as_array().ok_or_else(|| expected("an array", json))? {
+            let Json::Array(items) = json else { return Err(expected("an array", json)) };
+            for json in items {
                 let value = self.single(field, json, depth, &mut buffer)?;
                 if field.is_packed && field.is_numeric() {
                     value.put(&mut packed);
@@ -187,7 +201,8 @@ impl Encoder<'_> {
 
     fn number(&self, field: &Field, json: &Json) -> Option<u64> {
         Some(match (field.kind, json) {
-            (Type::Bool, _) => json.as_bool()?.into(),
+            (Type::Bool, Json::Bool(value)) => (*value).into(),
+            (Type::Bool, _) => return None,
             (Type::Double, _) => float(json)?.to_bits(),
             (Type::Float, _) => {
                 let wide = float(json).filter(|wide| wide.is_finite() == (*wide as f32).is_finite())?;
@@ -206,21 +221,19 @@ impl Encoder<'_> {
 }
 
 fn float(json: &Json) -> Option<f64> {
-    match json.as_str() {
-        Some("NaN") => Some(f64::NAN),
-        Some("Infinity") => Some(f64::INFINITY),
-        Some("-Infinity") => Some(f64::NEG_INFINITY),
-        Some(text) => text.parse().ok().filter(|number: &f64| number.is_finite()),
-        None => json.as_f64(),
+    let (Json::String(text) | Json::Number(text)) = json else { return None };
+    match text.as_str() {
+        "NaN" => Some(f64::NAN),
+        "Infinity" => Some(f64::INFINITY),
+        "-Infinity" => Some(f64::NEG_INFINITY),
+        _ => text.parse().ok().filter(|number: &f64| number.is_finite()),
     }
 }
 
 /// A number or a string. It may have a fraction or an exponent, as long as it is whole and exact.
 fn integer<T: TryFrom<i128>>(json: &Json) -> Option<T> {
-    let plain = match json {
-        Json::String(text) => text.parse::<i128>().ok(),
-        _ => json.as_i64().map(i128::from).or(json.as_u64().map(i128::from)),
-    };
+    let (Json::String(text) | Json::Number(text)) = json else { return None };
+    let plain = text.parse::<i128>().ok();
     let is_exact = |number: &f64| number.fract() == 0.0 && number.abs() < (1u64 << 53) as f64;
     plain.or_else(|| float(json).filter(is_exact).map(|number| number as i128))?.try_into().ok()
 }

@@ -10,7 +10,7 @@ use protox::file::{FileResolver, GoogleFileResolver};
 
 use super::names::{Names, join};
 use super::options::{Interpreter, Options, float};
-use super::source::{Source, children, tag};
+use super::source::{Declarations, Source, children, tag};
 use super::types::Types;
 use super::{brief, builtin, check};
 use crate::format::{Import, MAX_SCHEMA_BYTES};
@@ -26,6 +26,8 @@ pub struct Linked {
     pub file: FileDescriptorProto,
     pub options: BTreeMap<Vec<i32>, Options>,
     pub names: Names,
+    /// An upper estimate of the bytes that the whole schema holds.
+    pub memory: usize,
     /// The messages that a map (`Type::Message`) or a group declares.
     pub inline: BTreeMap<String, Type>,
 }
@@ -37,7 +39,7 @@ pub fn link(text: &str, imports: &[Import<'_>]) -> Result<(Linked, Types), Strin
         linker.add_reference(import).map_err(|why| format!("in \"{}\": {why}", brief(import.name)))?;
     }
     linker.add(OWN_FILE, &source)?;
-    let Linker { pool, google_files, map_entries, .. } = linker;
+    let Linker { pool, google_files, map_entries, declarations, .. } = linker;
     let own = pool.get_file_by_name(OWN_FILE).ok_or("the schema's own file is missing")?;
     let mut file = FileDescriptorProto {
         dependency: source.file.dependency.clone(),
@@ -63,7 +65,8 @@ pub fn link(text: &str, imports: &[Import<'_>]) -> Result<(Linked, Types), Strin
         options.insert(path.clone(), read);
     }
     let types = Types::new(&own, &inline, &google_files)?;
-    Ok((Linked { file, options, names, inline }, types))
+    let memory = declarations.memory + 3 * size;
+    Ok((Linked { file, options, names, memory, inline }, types))
 }
 
 /// `protox` writes 1e300 with all its digits, which Python's runtime refuses.
@@ -97,7 +100,7 @@ fn scope_of(file: &FileDescriptorProto, path: &[i32]) -> String {
 #[derive(Default)]
 struct Linker {
     pool: DescriptorPool,
-    declarations: usize,
+    declarations: Declarations,
     /// The files of `google/protobuf` that were taken from `protox`.
     google_files: BTreeSet<String>,
     map_entries: BTreeSet<String>,

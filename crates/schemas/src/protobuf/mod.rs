@@ -11,6 +11,7 @@ mod compatibility;
 mod decode;
 mod encode;
 mod link;
+mod logical;
 mod names;
 mod options;
 mod print;
@@ -28,6 +29,7 @@ use self::link::Linked;
 use self::print::Style;
 use self::types::Types;
 use crate::format::{Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema};
+use crate::readable::Notation;
 
 pub struct ProtobufSchema {
     linked: Box<Linked>,
@@ -41,6 +43,11 @@ impl ProtobufSchema {
         BASE64_STANDARD.encode(&self.descriptor)
     }
 
+    /// The text without extensions and custom options, which a registry answers to `format=ignore_extensions`.
+    pub(crate) fn text_without_extensions(&self) -> String {
+        print::file(&self.linked, Style::WithoutExtensions)
+    }
+
     /// Like [`Dialect::encode`], for any message of the file. The name may leave out the package.
     pub fn encode_message(&self, name: &str, json: &str) -> Result<Vec<u8>, InvalidPayload> {
         let indexes = self.types.indexes_of(name);
@@ -50,8 +57,22 @@ impl ProtobufSchema {
 
     /// [`Dialect::decode`]. `shows_zeros` adds the fields whose zero or empty value a payload leaves out.
     pub fn to_json(&self, payload: &[u8], shows_zeros: bool) -> Result<String, InvalidPayload> {
+        self.decode_as(payload, shows_zeros, Notation::Standard)
+    }
+
+    /// The length of the message indexes with which a payload begins.
+    pub fn indexes_len(&self, payload: &[u8]) -> Result<usize, InvalidPayload> {
+        Ok(payload.len() - validate::split_payload(&self.types, payload)?.1.len())
+    }
+
+    pub(crate) fn decode_as(
+        &self,
+        payload: &[u8],
+        shows_zeros: bool,
+        notation: Notation,
+    ) -> Result<String, InvalidPayload> {
         let (message, body) = validate::split_payload(&self.types, payload)?;
-        decode::json(&self.types, message, body, shows_zeros).map_err(|fault| fault.in_payload(message))
+        decode::json(&self.types, message, body, shows_zeros, notation).map_err(|fault| fault.in_payload(message))
     }
 
     fn link(text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
@@ -69,7 +90,9 @@ impl Dialect for ProtobufSchema {
             return Ok(schema);
         }
         // A registry stores the text, and a descriptor can say things that are not allowed there.
-        Self::link(&schema.canonical_text(), imports)
+        let text = schema.canonical_text();
+        drop(schema);
+        Self::link(&text, imports)
             .map_err(|why| InvalidSchema(format!("the descriptor is not valid when printed as text: {why}")))
     }
 
@@ -79,6 +102,10 @@ impl Dialect for ProtobufSchema {
 
     fn normalized_text(&self) -> String {
         print::file(&self.linked, Style::Normalized)
+    }
+
+    fn memory(&self) -> usize {
+        self.linked.memory
     }
 
     fn record_name(&self, payload: &[u8]) -> Option<String> {

@@ -73,12 +73,13 @@ impl Interpreter<'_> {
         scope: &str,
         option: &UninterpretedOption,
     ) -> Result<Option<Vec<u8>>, String> {
-        let mut parts = Vec::new();
+        let (mut parts, mut scopes) = (Vec::new(), vec![scope.to_owned()]);
         for part in &option.name {
             if part.is_extension {
                 let full_name = self.names.resolve(scope, &part.name_part);
                 let extension = full_name.and_then(|full_name| self.pool.get_extension_by_name(&full_name));
                 let Some(extension) = extension else { return Ok(None) };
+                scopes.splice(..0, extension.kind().as_message().map(|message| message.full_name().to_owned()));
                 parts.push(format!("[{}]", extension.full_name()));
             } else {
                 let field = kind.get_field_by_name(&part.name_part);
@@ -90,8 +91,32 @@ impl Interpreter<'_> {
         }
         let text = format!("{}: {}{}", parts.join(" { "), value_of(option), " }".repeat(parts.len().max(1) - 1));
         let text = scan::without_comments(&text).map_err(|(_, why)| why)?;
+        let text = self.with_full_names(&scopes, &text);
         let message = DynamicMessage::parse_text_format(kind.clone(), &text).map_err(|error| error.to_string())?;
         Ok(Some(message.encode_to_vec()))
+    }
+
+    /// The text format needs the full name of an extension in `[name]: value`, and `protoc` also takes a relative one.
+    fn with_full_names(&self, scopes: &[String], mut rest: &str) -> String {
+        let (mut text, mut name_start) = (String::new(), None);
+        while let Some(first) = rest.chars().next() {
+            let token;
+            (token, rest) = rest.split_at(scan::token_length(rest, first));
+            if token == "[" {
+                name_start = Some(text.len() + 1);
+            } else if let Some(start) = name_start.take_if(|_| token == "]")
+                && rest.trim_start().starts_with([':', '{', '<'])
+            {
+                let name: String = text[start..].split_whitespace().collect();
+                let resolved = scopes.iter().filter_map(|scope| self.names.resolve(scope, &name));
+                let mut meanings = [name.clone()].into_iter().chain(resolved);
+                if let Some(extension) = meanings.find_map(|name| self.pool.get_extension_by_name(&name)) {
+                    text.replace_range(start.., extension.full_name());
+                }
+            }
+            text.push_str(token);
+        }
+        text
     }
 
     /// The text of a value, or of each element of a list.

@@ -19,10 +19,17 @@ use super::wire::MAX_FIELD_NUMBER;
 pub enum Style {
     Canonical,
     Normalized,
+    WithoutExtensions,
 }
 
 pub fn file(linked: &Linked, style: Style) -> String {
-    let mut printer = Printer { linked, is_normalized: style == Style::Normalized, text: String::new(), depth: 0 };
+    let mut printer = Printer {
+        linked,
+        is_normalized: style == Style::Normalized,
+        has_extensions: style != Style::WithoutExtensions,
+        text: String::new(),
+        depth: 0,
+    };
     let file = &linked.file;
     printer.line(&format!("syntax = \"{}\";", file.syntax.as_deref().unwrap_or("proto2")));
     if !file.package().is_empty() {
@@ -61,6 +68,7 @@ impl<'a> Scope<'a> {
 struct Printer<'a> {
     linked: &'a Linked,
     is_normalized: bool,
+    has_extensions: bool,
     text: String,
     depth: usize,
 }
@@ -117,6 +125,7 @@ impl Printer<'_> {
     /// The options of an element and `more`, each as `name = value`.
     fn settings(&self, path: &[i32], more: Vec<(String, String)>) -> Vec<String> {
         let mut settings = self.linked.options.get(path).map(|options| options.settings.clone()).unwrap_or_default();
+        settings.retain(|(name, _)| self.has_extensions || !name.starts_with('(') || name.starts_with("(confluent."));
         settings.extend(more);
         if self.is_normalized {
             settings.sort_by(|left, right| left.0.trim_start_matches('(').cmp(right.0.trim_start_matches('(')));
@@ -168,6 +177,7 @@ impl Printer<'_> {
         let scope = Scope::new(join(outer, proto.name()), children(path, tag::NESTED_MESSAGE, &proto.nested_type));
         let mut fields = children(path, tag::MEMBER, &proto.field);
         let mut extension_ranges = children(path, tag::EXTENSION_RANGE, &proto.extension_range);
+        extension_ranges.retain(|_| self.has_extensions);
         if self.is_normalized {
             fields.sort_by_key(|(_, field)| field.number());
             extension_ranges.sort_by_key(|(_, range)| range.start());
@@ -254,6 +264,7 @@ impl Printer<'_> {
     }
 
     fn extends(&mut self, scope: &Scope<'_>, mut fields: List<'_, FieldDescriptorProto>) {
+        fields.retain(|_| self.has_extensions);
         if self.is_normalized {
             fields.sort_by_key(|&(_, field)| (field.extendee(), field.number()));
         }

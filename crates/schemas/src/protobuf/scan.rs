@@ -44,7 +44,7 @@ fn is_number(token: &str) -> bool {
     token.starts_with(|first: char| first.is_ascii_digit())
 }
 
-fn token_length(text: &str, first: char) -> usize {
+pub fn token_length(text: &str, first: char) -> usize {
     let is_word = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
     if is_word(first) {
         return text.find(|letter| !is_word(letter)).unwrap_or(text.len());

@@ -10,7 +10,7 @@ use base64::alphabet::{STANDARD, URL_SAFE};
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use prost::Message as _;
 use prost_reflect::prost_types::source_code_info::Location;
-use prost_reflect::prost_types::{FileDescriptorProto, UninterpretedOption};
+use prost_reflect::prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto, UninterpretedOption};
 use prost_reflect::{Kind, MessageDescriptor, ReflectMessage};
 
 use super::wire::{Reader, Value, Wire};
@@ -18,6 +18,12 @@ use super::{brief, scan};
 
 /// In a schema and all that it imports.
 const MAX_DECLARATIONS: usize = 50_000;
+const MAX_MEMORY: usize = 96 << 20;
+const MEMORY_PER_DECLARATION: usize = 1000;
+/// For a name, a number or a type of a declaration.
+const MEMORY_PER_VALUE: usize = 100;
+/// How often the model repeats a text.
+const TEXT_COPIES: usize = 6;
 /// Of one element.
 const MAX_OPTIONS_BYTES: usize = 64 << 10;
 /// The limit of `protoc` and of `protox`.
@@ -47,6 +53,44 @@ pub fn children<'a, T>(parent: &[i32], tag: i32, list: &'a [T]) -> Vec<(Vec<i32>
     (0..).zip(list).map(|(index, child)| ([parent, &[tag, index][..]].concat(), child)).collect()
 }
 
+/// What the files of a schema declare together.
+#[derive(Default)]
+pub struct Declarations {
+    count: usize,
+    /// An upper estimate for the parsed schema.
+    pub memory: usize,
+}
+
+impl Declarations {
+    fn add(&mut self, count: usize, memory: usize) -> Result<(), String> {
+        (self.count, self.memory) = (self.count + count, self.memory + memory);
+        if self.count > MAX_DECLARATIONS {
+            return Err(format!("the schema and its imports have more than {MAX_DECLARATIONS} declarations"));
+        }
+        if self.memory > MAX_MEMORY {
+            let limit = MAX_MEMORY >> 20;
+            return Err(format!("the schema and its imports would take more than {limit} MiB of memory when parsed"));
+        }
+        Ok(())
+    }
+
+    /// Each declaration has a full name, which repeats the names around it.
+    fn add_full_names(
+        &mut self,
+        scope: usize,
+        messages: &[DescriptorProto],
+        enums: &[EnumDescriptorProto],
+    ) -> Result<(), String> {
+        self.add(0, TEXT_COPIES * scope * enums.iter().map(|it| 1 + it.value.len()).sum::<usize>())?;
+        for message in messages {
+            let scope = scope + message.name().len();
+            self.add(0, TEXT_COPIES * scope * (1 + message.field.len() + message.extension.len()))?;
+            self.add_full_names(scope, &message.nested_type, &message.enum_type)?;
+        }
+        Ok(())
+    }
+}
+
 pub struct RawOptions {
     /// Such as `google.protobuf.FieldOptions`.
     pub kind: MessageDescriptor,
@@ -62,7 +106,7 @@ pub struct Source {
 
 impl Source {
     /// `declarations` counts over all files of a schema.
-    pub fn read(text: &str, declarations: &mut usize) -> Result<Source, String> {
+    pub fn read(text: &str, declarations: &mut Declarations) -> Result<Source, String> {
         if text.trim().is_empty() {
             return Err("the schema is empty".to_owned());
         }
@@ -79,7 +123,7 @@ impl Source {
         Ok(Source { locations, ..Source::from_descriptor(&file.encode_to_vec(), declarations)? })
     }
 
-    pub fn from_descriptor(descriptor: &[u8], declarations: &mut usize) -> Result<Source, String> {
+    pub fn from_descriptor(descriptor: &[u8], declarations: &mut Declarations) -> Result<Source, String> {
         let mut options = BTreeMap::new();
         let bare = Rewrite::file(descriptor, declarations, &mut |path, kind, encoded| {
             if encoded.len() > MAX_OPTIONS_BYTES {
@@ -95,6 +139,9 @@ impl Source {
         if file == FileDescriptorProto::default() {
             return Err("it has none of the fields of a FileDescriptorProto".to_owned());
         }
+        let others = file.extension.len() + file.service.iter().map(|it| 1 + it.method.len()).sum::<usize>();
+        declarations.add(0, TEXT_COPIES * file.package().len() * others)?;
+        declarations.add_full_names(file.package().len(), &file.message_type, &file.enum_type)?;
         match file.syntax() {
             "" | "proto2" => file.syntax = None,
             "proto3" => {}
@@ -129,7 +176,7 @@ pub fn from_base64(text: &str) -> Option<Vec<u8>> {
 
 /// Gives each element of a descriptor the options that belong to its path.
 pub fn with_options(descriptor: &[u8], options: impl Fn(&[i32]) -> Option<Vec<u8>>) -> Result<Vec<u8>, String> {
-    Rewrite::file(descriptor, &mut 0, &mut |path, _, _| Ok(options(path).unwrap_or_default()))
+    Rewrite::file(descriptor, &mut Declarations::default(), &mut |path, _, _| Ok(options(path).unwrap_or_default()))
 }
 
 fn at_offset(text: &str, offset: usize, why: &str) -> String {
@@ -187,21 +234,22 @@ type Replace<'a> = dyn FnMut(&[i32], &MessageDescriptor, Vec<u8>) -> Result<Vec<
 /// because `prost_types` drops custom options, and allocates before it can be told to stop.
 struct Rewrite<'a> {
     path: Vec<i32>,
-    declarations: &'a mut usize,
+    declarations: &'a mut Declarations,
     replace: &'a mut Replace<'a>,
 }
 
 impl<'a> Rewrite<'a> {
-    fn file(descriptor: &[u8], declarations: &'a mut usize, replace: &'a mut Replace<'a>) -> Result<Vec<u8>, String> {
+    fn file(
+        descriptor: &[u8],
+        declarations: &'a mut Declarations,
+        replace: &'a mut Replace<'a>,
+    ) -> Result<Vec<u8>, String> {
         let kind = FileDescriptorProto::default().descriptor();
         Rewrite { path: Vec::new(), declarations, replace }.element(&kind, descriptor)
     }
 
     fn element(&mut self, kind: &MessageDescriptor, encoded: &[u8]) -> Result<Vec<u8>, String> {
-        *self.declarations += 1;
-        if *self.declarations > MAX_DECLARATIONS {
-            return Err(format!("the schema and its imports have more than {MAX_DECLARATIONS} declarations"));
-        }
+        self.declarations.add(1, MEMORY_PER_DECLARATION)?;
         // The deepest message may have a map's entry in it, and that its fields.
         if self.path.len() / 2 > MAX_MESSAGE_NESTING + 2 {
             return Err(too_deep());
@@ -221,12 +269,16 @@ impl<'a> Rewrite<'a> {
                     self.path.truncate(self.path.len() - 2);
                 }
                 Kind::Message(_) => {}
-                _ => value.put_field(number, &mut out),
+                _ => {
+                    self.declarations.add(0, MEMORY_PER_VALUE + TEXT_COPIES * value.bytes.len())?;
+                    value.put_field(number, &mut out);
+                }
             }
         }
         if let Some(field) = kind.get_field_by_name("options")
             && let Kind::Message(kind) = field.kind()
         {
+            self.declarations.add(0, 2 * TEXT_COPIES * options.len())?;
             let options = (self.replace)(&self.path, &kind, options)?;
             if !options.is_empty() {
                 Value::bytes(&options).put_field(field.number(), &mut out);

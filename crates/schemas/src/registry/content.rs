@@ -16,15 +16,14 @@ pub struct Guid(pub [u8; 16]);
 
 impl Guid {
     pub fn parse(text: &str) -> Option<Self> {
-        let guid = Self(u128::from_str_radix(&text.replace('-', ""), 16).ok()?.to_be_bytes());
+        let guid = Self(crate::readable::uuid::parse(text)?);
         guid.to_string().eq_ignore_ascii_case(text).then_some(guid)
     }
 }
 
 impl fmt::Display for Guid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let hex = format!("{:032x}", u128::from_be_bytes(self.0));
-        write!(f, "{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
+        f.write_str(&crate::readable::uuid::show(self.0))
     }
 }
 

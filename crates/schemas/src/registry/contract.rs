@@ -9,6 +9,8 @@ use serde_json::Value;
 use super::Object;
 
 const MAX_CONTRACT_BYTES: usize = 256 << 10;
+/// The property in which Confluent's registry repeats the number of a version.
+const VERSION_PROPERTY: &str = "confluent:version";
 const RULE_LISTS: [&str; 3] = ["migrationRules", "domainRules", "encodingRules"];
 const RULE_TEXTS: [&str; 8] = ["name", "doc", "kind", "mode", "type", "expr", "onSuccess", "onFailure"];
 
@@ -47,6 +49,16 @@ impl Contract {
 
     pub fn property(&self, name: &str) -> Option<&str> {
         self.metadata["properties"][name].as_str()
+    }
+
+    /// Whether a request with this contract means the version `number`, which has `stored`.
+    pub fn finds(&self, stored: &Self, number: i32) -> bool {
+        let numbered = |contract: &Self| {
+            let metadata = serde_json::json!({"properties": {VERSION_PROPERTY: number.to_string()}});
+            Self::new(Some(metadata), None).under(contract.clone())
+        };
+        let has_number = |contract: &Self| contract.property(VERSION_PROPERTY).is_some();
+        self == stored || (has_number(self) != has_number(stored) && numbered(self) == numbered(stored))
     }
 
     /// Refuses what clients could not read back.

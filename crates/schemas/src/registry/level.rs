@@ -67,6 +67,16 @@ impl Level {
     /// Why `new` may not follow `earlier`: versions with their numbers, oldest first. Empty if it
     /// may. The violations against the newest version come first.
     pub fn check(self, new: &Schema, earlier: &[(i32, &Schema)]) -> Vec<Violation> {
+        self.check_with_policy(new, earlier, false)
+    }
+
+    /// `is_lenient` is the `compatibilityPolicy` `LENIENT`, which affects only JSON Schema.
+    pub(super) fn check_with_policy(
+        self,
+        new: &Schema,
+        earlier: &[(i32, &Schema)],
+        is_lenient: bool,
+    ) -> Vec<Violation> {
         let directions: &[bool] = match self {
             Self::None => &[],
             Self::Backward | Self::BackwardTransitive => &[true],
@@ -76,7 +86,13 @@ impl Level {
         let mut violations = Vec::new();
         for &(version, old) in earlier.iter().rev().take(self.reach()) {
             for &new_is_reader in directions {
-                let problems = if new_is_reader { new.problems_reading(old) } else { old.problems_reading(new) };
+                let roles = if new_is_reader { (new, old) } else { (old, new) };
+                let problems = match roles {
+                    (Schema::Json(reader), Schema::Json(writer)) if is_lenient => {
+                        reader.lenient_problems_reading(writer)
+                    }
+                    (reader, writer) => reader.problems_reading(writer),
+                };
                 violations.extend(problems.into_iter().map(|problem| Violation { version, new_is_reader, problem }));
             }
         }

@@ -1,20 +1,23 @@
 //! Parses stored schemas on demand, together with those that they refer to.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::iter;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Weak};
 
 use super::{Content, Reference, Registry, Subject, Version};
+use crate::avro::Checks;
+use crate::cache::Cache;
 use crate::{Format, Import, InvalidSchema, Schema};
 
 /// How many schemas one may refer to, directly or not.
 pub(super) const MAX_REFERENCES: usize = 1000;
 const MAX_REFERENCE_DEPTH: usize = 100;
 
-/// The cache has two generations of this many bytes of text each.
-const GENERATION_BYTES: usize = 8 << 20;
-/// What an entry counts beyond its text, so that tiny schemas are bounded too.
-const ENTRY_BYTES: usize = 512;
+const CACHE_BYTES: usize = 64 << 20;
+/// What an entry takes beside its schema and its texts.
+const ENTRY_BYTES: usize = 2048;
+const MIN_MEMORY_PER_BYTE: usize = 8;
+pub(super) const SMALL_TEXT_BYTES: usize = 64 << 10;
 
 type Parsed = Result<Arc<Schema>, InvalidSchema>;
 
@@ -23,55 +26,63 @@ pub(super) type Imports<'a> = Vec<(&'a str, &'a Version)>;
 
 /// An entry's key is the addresses of a content and of its imports, so it cannot go stale when a
 /// reference comes to mean another schema.
-#[derive(Default)]
-pub(super) struct ParseCache(Mutex<Generations>);
+pub(super) struct ParseCache(Cache<Vec<usize>, Entry>);
 
-#[derive(Default)]
-struct Generations {
-    young: BTreeMap<Vec<usize>, Entry>,
-    old: BTreeMap<Vec<usize>, Entry>,
-    young_bytes: usize,
-}
-
+#[derive(Clone)]
 struct Entry {
     /// Keeps the addresses in the key from being reused.
-    contents: Vec<Arc<Content>>,
+    _contents: Arc<[Arc<Content>]>,
     parsed: Parsed,
 }
 
-impl ParseCache {
-    fn lock(&self) -> MutexGuard<'_, Generations> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+impl Default for ParseCache {
+    fn default() -> Self {
+        Self(Cache::new(CACHE_BYTES))
     }
+}
 
-    /// Parses and frees outside of the lock, because the Produce path takes it too.
+impl ParseCache {
     fn get<'a>(&self, contents: impl Iterator<Item = &'a Arc<Content>> + Clone, parse: impl Fn() -> Parsed) -> Parsed {
         let key: Vec<_> = contents.clone().map(|content| Arc::as_ptr(content).addr()).collect();
-        let aged = {
-            let mut cache = self.lock();
-            if let Some(entry) = cache.young.get(&key) {
-                return entry.parsed.clone();
-            }
-            cache.old.remove(&key)
-        };
-        let entry = aged.unwrap_or_else(|| Entry { contents: contents.cloned().collect(), parsed: parse() });
-        let parsed = entry.parsed.clone();
-        let mut cache = self.lock();
-        let evicted = (cache.young_bytes >= GENERATION_BYTES).then(|| {
-            let old = std::mem::take(&mut cache.young);
-            std::mem::replace(&mut *cache, Generations { old, ..Generations::default() })
-        });
-        cache.young_bytes += entry.contents.iter().map(|content| content.text.len() + ENTRY_BYTES).sum::<usize>();
-        cache.young.insert(key, entry);
-        drop(cache);
-        drop(evicted);
+        if let Some(entry) = self.0.get(&key) {
+            return entry.parsed;
+        }
+        let texts: usize = contents.clone().map(|content| content.text.len()).sum();
+        // An entry that exceeds the budget must go before the next schema is built.
+        self.0.make_room(texts * MIN_MEMORY_PER_BYTE);
+        let parsed = parse();
+        let bytes = ENTRY_BYTES + texts + parsed.as_ref().map_or(0, |schema| schema.memory());
+        self.0.insert(key, Entry { _contents: contents.cloned().collect(), parsed: parsed.clone() }, bytes);
         parsed
     }
 }
 
-pub(super) fn parse(format: Format, text: &str, imports: &Imports<'_>) -> Result<Schema, InvalidSchema> {
+/// A parsed schema that the cache may evict. A request that waits holds this instead of the schema,
+/// so that many requests together cannot exceed the cache's budget.
+pub struct SchemaHandle {
+    pub version: Version,
+    registry: Registry,
+    schema: Weak<Schema>,
+}
+
+impl SchemaHandle {
+    pub fn new(registry: &Registry, version: &Version, schema: &Arc<Schema>) -> Self {
+        Self { version: version.clone(), registry: registry.clone(), schema: Arc::downgrade(schema) }
+    }
+
+    pub fn schema(&self) -> Parsed {
+        self.schema.upgrade().map_or_else(|| self.registry.parse(&self.version), Ok)
+    }
+}
+
+pub(super) fn parse(
+    checks: Checks,
+    format: Format,
+    text: &str,
+    imports: &Imports<'_>,
+) -> Result<Schema, InvalidSchema> {
     let imports: Vec<_> = imports.iter().map(|(name, version)| Import { name, text: &version.content.text }).collect();
-    Schema::parse_for_registry(format, text, &imports)
+    Schema::parse_with(checks, format, text, &imports)
 }
 
 impl Registry {
@@ -82,7 +93,7 @@ impl Registry {
         let format = content.format().ok_or_else(unknown)?;
         let imports = self.imports(&version.subject, &content.references)?;
         let contents = iter::once(content).chain(imports.iter().map(|(_, version)| &version.content));
-        self.cache.get(contents, || parse(format, &content.text, &imports).map(Arc::new))
+        self.cache.get(contents, || parse(Checks::None, format, &content.text, &imports).map(Arc::new))
     }
 
     /// [`parse`](Self::parse), if all that the version refers to, directly or not, passes `may_see`.
@@ -92,6 +103,17 @@ impl Registry {
             return Err(InvalidSchema("it refers to a schema that you may not read".to_owned()));
         }
         self.parse(version)
+    }
+
+    /// Whether a version takes so much memory that a server should work on only one at a time.
+    pub fn is_large(&self, version: &Version) -> bool {
+        self.text_bytes(&version.subject, &version.content.text, &version.content.references) > SMALL_TEXT_BYTES
+    }
+
+    /// Includes the imports. If one is missing, the schema is not parsed.
+    pub(super) fn text_bytes(&self, subject: &Subject, text: &str, references: &[Reference]) -> usize {
+        let imports = self.imports(subject, references).unwrap_or_default();
+        text.len() + imports.iter().map(|(_, import)| import.content.text.len()).sum::<usize>()
     }
 
     /// An error names no subject, because the caller may not be allowed to know of it.

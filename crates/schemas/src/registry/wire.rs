@@ -2,12 +2,10 @@
 
 use std::borrow::Cow;
 use std::fmt;
-use std::sync::Arc;
 
 use raftsman_types::SubjectNameStrategy;
 
 use super::{Guid, Registry, Subject, Version};
-use crate::{InvalidSchema, Schema};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part {
@@ -82,13 +80,13 @@ impl<'a> Framed<'a> {
         self.rest_of_header.iter().chain(self.data).copied()
     }
 
-    /// What the methods of [`Schema`] take.
+    /// What the methods of [`Schema`](crate::Schema) take.
     pub fn payload(&self) -> Cow<'a, [u8]> {
         if self.rest_of_header.is_empty() { self.data.into() } else { [self.rest_of_header, self.data].concat().into() }
     }
 }
 
-/// Makes a key or value of what [`Schema::encode`] returns.
+/// Makes a key or value of what [`Schema::encode`](crate::Schema::encode) returns.
 pub fn frame(id: i32, payload: &[u8]) -> Vec<u8> {
     [&[0][..], &id.to_be_bytes(), payload].concat()
 }
@@ -155,10 +153,5 @@ impl Registry {
             && !near.is_context()
             && near.in_default_context()
             && !self.is_registered(id, near)
-    }
-
-    /// [`find`](Self::find) among all subjects, then [`parse`](Self::parse). `None`: not found.
-    pub fn parsed(&self, id: SchemaId, near: &Subject) -> Option<Result<Arc<Schema>, InvalidSchema>> {
-        self.find(id, near, |_| true).map(|version| self.parse(version))
     }
 }

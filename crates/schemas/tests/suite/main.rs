@@ -1,4 +1,5 @@
 mod avro;
 mod json;
 mod protobuf;
+mod readable;
 mod registry;

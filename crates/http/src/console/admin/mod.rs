@@ -25,7 +25,8 @@ const LISTED: usize = 2_000;
 async fn parse<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
     let too_large = |_| Failure::bad_request(format!("the request body is incomplete or exceeds {BODY_BYTES} bytes"));
     let body = to_bytes(body, BODY_BYTES).await.map_err(too_large)?;
-    serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("invalid request body: {error}")))
+    serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body))
+        .map_err(|error| Failure::bad_request(format!("invalid request body: {error}")))
 }
 
 /// Tells a refusal from a lost answer, after which the change may have been made.

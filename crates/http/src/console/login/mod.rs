@@ -93,7 +93,10 @@ pub(crate) async fn log_in(
 ) -> Result<Response, Failure> {
     let logins = logins_of(&console)?;
     // The parser's message could quote the password.
-    let given = to_bytes(body, BODY_BYTES).await.ok().and_then(|body| serde_json::from_slice(&body).ok());
+    let given = to_bytes(body, BODY_BYTES)
+        .await
+        .ok()
+        .and_then(|body| serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body)).ok());
     let NameAndPassword { name, password } =
         given.ok_or_else(|| Failure::bad_request(r#"a login is {"name": "...", "password": "..."}"#))?;
     // Read before the check, so that a password that is changed meanwhile ends the session.

@@ -121,3 +121,9 @@ export async function copy(text, what = 'Copied') {
     toast('The browser does not allow copying here: select the text and copy it yourself');
   }
 }
+
+export function download(blob, name) {
+  const address = URL.createObjectURL(blob);
+  h('a', { href: address, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(address), 10000);
+}

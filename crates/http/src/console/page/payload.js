@@ -9,18 +9,22 @@ const HEX_ROWS = 1024;
 // Deeper levels of JSON are not indented further.
 const INDENTED = 100;
 
+export const PRIMITIVES = { integer: 'Integer', long: 'Long', double: 'Double', uuid: 'Binary UUID' };
+
 export function bytesOf(payload) {
   if (payload.text !== undefined) return new TextEncoder().encode(payload.text);
   return Uint8Array.from(atob(payload.base64), character => character.charCodeAt(0));
 }
+
+export const base64Of = bytes => btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
 
 // How many bytes of a payload the node has left out.
 export const missing = ({ size, text, base64 }) => size
   - (text === undefined ? Math.floor(base64.replace(/==?$/, '').length * 3 / 4) : bytesOf({ text }).length);
 
 // { json } if there is JSON, { text } if the bytes can be read, else neither.
-function readable(payload) {
-  if (payload.decoded) return { json: payload.decoded.text };
+export function readable(payload) {
+  if (payload.decoded) return { json: payload.decoded.text, text: payload.format === 'connect' ? payload.text : undefined };
   if (payload.undecoded) {
     // JSON needs no schema. It follows the schema's id, unless that is in a header.
     const bytes = bytesOf(payload);
@@ -66,7 +70,7 @@ export function brief(payload) {
 
 export const headerText = payload => plain(payload) ?? hexOf(bytesOf(payload));
 
-const hexOf = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join(' ');
+export const hexOf = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join(' ');
 
 // Indents JSON without reading its numbers: large ones would come out changed.
 function indent(json) {

@@ -1,38 +1,109 @@
-// Writes a record by hand, where console.write.enable allows it.
+// Writes a record by hand or resends one, where console.write.enable allows it.
 
 import { h, showDialog, toast, update } from './dom.js';
-import { field } from './form.js';
+import { draftOf, FORMATS, headerLines, headersOf, payloadOf } from './draft.js';
+import { beside, field } from './form.js';
 import { link, sentence } from './pieces.js';
 import { ask } from './server.js';
 
-export function openProduce(page, topic, partitions) {
-  const form = h('form.change', { onsubmit: event => { event.preventDefault(); send(form, topic, dialog, page); } },
-    h('h2', {}, 'Write a record to ', h('span.mono', {}, topic)),
-    field('Key', h('input.mono', { name: 'key', autocomplete: 'off', spellcheck: 'false' }), 'Records with the same key stay in order.'),
+// `original` is the record to resend.
+export function openProduce(page, topic, partitions, original) {
+  const drafts = { Key: draftOf(original?.key), Value: draftOf(original?.value) };
+  const headers = headerLines(original?.headers ?? []);
+  const title = original ? `Resend record ${original.partition}:${original.offset} of ` : 'Write a record to ';
+  const refresh = () => showState(form, drafts, original);
+  const form = h('form.change.produce', { oninput: refresh, onsubmit: event => { event.preventDefault(); send(form, () => request(form, topic, drafts, original), dialog, page, topic); } },
+    h('h2', {}, title, h('span.mono', {}, topic)),
+    beside(
+      original && field('Topic', h('input.mono', { name: 'topic', 'aria-label': 'Topic', list: 'topics', value: topic, required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false',
+        oninput: () => offerTopics(form, topic, original) })),
+      // Clients hash keys differently, so only the original's partition is sure to keep a key's order.
+      field('Partition', h('select', { name: 'partition', 'aria-label': 'Partition', value: original?.partition }, partitionOptions(Math.max(partitions, (original?.partition ?? 0) + 1))))),
+    editor('Key', drafts.Key, Math.min(4, drafts.Key.text.split('\n').length)),
     schemaFields('Key'),
-    field('Value', h('textarea.mono', { name: 'value', rows: 8, spellcheck: 'false' })),
+    editor('Value', drafts.Value, original ? 10 : 5),
     schemaFields('Value'),
     h('datalist', { id: 'subjects' }),
-    h('label.check', {}, h('input', { type: 'checkbox', name: 'tombstone', onchange: event => { form.elements.value.disabled = event.target.checked; } }), 'Tombstone: no value, deletes the key'),
-    field('Headers', h('textarea.mono', { name: 'headers', rows: 2, spellcheck: 'false', placeholder: 'name: value' }), 'One per line.'),
-    field('Partition', h('select', { name: 'partition' }, h('option', { value: '' }, 'Chosen by the key'), Array.from({ length: partitions }, (_, index) => h('option', { value: index }, index)))),
+    h('datalist', { id: 'topics' }),
+    h('label.check', {}, h('input', { type: 'checkbox', name: 'tombstone', checked: original?.value === null }), 'Tombstone: no value, deletes the key'),
+    field('Headers', h('textarea.mono', { name: 'headers', 'aria-label': 'Headers', rows: Math.min(4, Math.max(2, headers.length)), wrap: 'off', spellcheck: 'false', placeholder: 'name: value, one per line', value: headers.join('\n') })),
     h('p.stale', { hidden: true, role: 'alert' }),
-    h('footer', {}, h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel'), h('button.primary', {}, 'Write')));
-  const dialog = showDialog(`Write a record to ${topic}`, form);
-  offerSubjects(form, topic);
+    h('footer', {}, h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel'), h('button.primary', {}, original ? 'Send' : 'Write')));
+  refresh();
+  const dialog = showDialog(title + topic, form);
+  if (!original) form.elements.key.focus();
+  offerSubjects(form, topic, original).then(refresh);
+}
+
+const partitionOptions = count => [h('option', { value: '' }, 'Chosen by the key'), Array.from({ length: count }, (_, index) => h('option', { value: index }, index))];
+
+function editor(title, { format, text, label, isLocked }, rows) {
+  const formats = { ...label && { original: label }, ...!isLocked && FORMATS };
+  // Enter sends the form from a key of one line.
+  const tag = rows === 1 ? 'input.mono' : 'textarea.mono';
+  return h('div.field', {},
+    h('header', {}, h('span', {}, title), h('output.tag', { name: `${title}state` }),
+      h('select', { name: `${title}format`, 'aria-label': `${title}’s format`, value: format, oninput: event => { event.target.isChosen = true; } },
+        Object.entries(formats).map(([value, name]) => h('option', { value }, name)))),
+    h(tag, { name: title.toLowerCase(), 'aria-label': title, rows: rows > 1 && rows, readonly: isLocked, autocomplete: 'off', spellcheck: 'false', value: text }));
+}
+
+const entered = ({ elements }, title) => ({ text: elements[title.toLowerCase()].value,
+  ...Object.fromEntries(['format', 'subject', 'message'].map(name => [name, elements[title + name].value])) });
+
+function isUnedited(form, title, drafts, original) {
+  const { text, format } = entered(form, title);
+  const togglesTombstone = title === 'Value' && form.elements.tombstone.checked !== (original?.value === null);
+  return Boolean(original) && !togglesTombstone && text === drafts[title].text && format === drafts[title].format;
+}
+
+function showState(form, drafts, original) {
+  form.elements.value.disabled = form.elements.tombstone.checked;
+  for (const title of ['Key', 'Value']) {
+    form.elements[`${title}subject`].closest('.pair').hidden = entered(form, title).format !== 'schema';
+    const [state, isSame] = [form.elements[`${title}state`], isUnedited(form, title, drafts, original)];
+    state.value = !original ? '' : isSame ? 'exact copy' : 'edited';
+    state.classList.toggle('warn', !isSame);
+  }
+}
+
+function report(form, error) {
+  const problem = form.querySelector('.stale');
+  update(problem, sentence(error.message));
+  problem.hidden = false;
+  problem.scrollIntoView({ block: 'center' });
+}
+
+// Suggests topics for what is typed, and offers the partitions of the chosen one.
+async function offerTopics(form, source, original) {
+  const { topic, partition } = form.elements;
+  const find = topic.value.trim();
+  const offer = count => {
+    update(partition, partitionOptions(count));
+    partition.value = find === source ? original.partition : '';
+  };
+  offer(find === source ? original.partition + 1 : 0);
+  try {
+    const { topics } = await ask('topics', { find });
+    if (find !== topic.value.trim()) return;
+    form.querySelector('#topics').replaceChildren(...topics.filter(({ isInternal }) => !isInternal).map(({ name }) => h('option', { value: name })));
+    offer(topics.find(({ name }) => name === find)?.partitions ?? 0);
+  } catch (error) {
+    report(form, error);
+  }
 }
 
 function schemaFields(title) {
   const input = (name, properties) => h('input.mono', { name: title + name, 'aria-label': `${title}’s ${name}`,
     autocomplete: 'off', spellcheck: 'false', ...properties });
   return h('div.pair', { hidden: true },
-    field(`${title}’s subject`, input('subject', { list: 'subjects', placeholder: 'None: plain text' }),
+    field(`${title}’s subject`, input('subject', { list: 'subjects' }),
       'Its latest schema encodes your JSON.'),
     field('Message', input('message', { placeholder: 'The first' }), 'Only for Protobuf.'));
 }
 
 // Chooses the topic's own subjects, and suggests the others.
-async function offerSubjects(form, topic) {
+async function offerSubjects(form, topic, original) {
   try {
     const [own, all] = await Promise.all([ask('schemas', { find: `${topic}-` }), ask('schemas')]);
     const live = [...own.subjects, ...all.subjects].filter(({ isDeleted }) => !isDeleted);
@@ -40,43 +111,45 @@ async function offerSubjects(form, topic) {
     update(form.querySelector('datalist'), [...names].map(name => h('option', { value: name })));
     for (const title of ['Key', 'Value']) {
       const name = `${topic}-${title.toLowerCase()}`;
-      if (names.has(name)) form.elements[`${title}subject`].value ||= name;
+      if (!names.has(name)) continue;
+      form.elements[`${title}subject`].value ||= name;
+      const format = form.elements[`${title}format`];
+      if (!original && !format.isChosen) format.value = 'schema';
     }
-    for (const pair of form.querySelectorAll('.pair')) pair.hidden = names.size === 0;
   } catch (error) {
-    const problem = form.querySelector('.stale');
-    update(problem, sentence(error.message));
-    problem.hidden = false;
+    report(form, error);
   }
 }
 
-async function send(form, topic, dialog, page) {
-  const { key, value, tombstone, headers, partition } = form.elements;
-  const text = content => ({ text: content });
-  const pairs = headers.value.split('\n').filter(line => line.trim()).map(line => {
-    const [name, ...rest] = line.split(':');
-    return [name.trim(), rest.length ? text(rest.join(':').trim()) : null];
-  });
-  const payload = (title, content) => {
-    const [subject, message] = ['subject', 'message'].map(name => form.elements[title + name].value);
-    return subject ? { json: { subject, message: message.trim() || null, text: content } } : text(content);
+function request(form, source, drafts, original) {
+  const { topic, key, tombstone, headers, partition } = form.elements;
+  const payload = (title, isNull) => {
+    const part = title.toLowerCase();
+    if (isUnedited(form, title, drafts, original)) return { copy: part };
+    return isNull ? null : payloadOf(entered(form, title), original?.[part]);
   };
-  const body = { topic, key: key.value === '' ? null : payload('Key', key.value), headers: pairs,
-    value: tombstone.checked ? null : payload('Value', value.value),
-    partition: partition.value === '' ? null : Number(partition.value) };
+  return { topic: topic?.value.trim() ?? source, key: payload('Key', key.value === ''), value: payload('Value', tombstone.checked),
+    headers: headersOf(headers.value, original?.headers ?? []),
+    partition: partition.value === '' ? null : Number(partition.value),
+    original: original && { topic: source, partition: original.partition, offset: original.offset } };
+}
+
+async function send(form, makeRequest, dialog, page, topic) {
   const [problem, button] = [form.querySelector('.stale'), form.querySelector('.primary')];
   button.disabled = true;
   problem.hidden = true;
   try {
+    const body = makeRequest();
     const written = await ask('record', {}, { body });
     dialog.close();
     const place = written.offset === null ? '' : `?record=${written.partition}:${written.offset}`;
-    toast('Written to partition ', written.partition, ' ', h('a', { href: `${link('topics', topic)}${place}` }, 'Show it'));
-    page.onWritten?.();
+    toast('Written to partition ', written.partition, ' ', h('a', { href: `${link('topics', body.topic)}${place}` }, 'Show it'));
+    if (body.topic === topic) page.onWritten?.();
   } catch (error) {
-    update(problem, sentence(error.message));
-    problem.hidden = false;
+    report(form, error);
   } finally {
     button.disabled = false;
+    // A disabled button loses the focus, and keys would go to the page behind the dialog.
+    if (dialog.open) button.focus({ preventScroll: true });
   }
 }

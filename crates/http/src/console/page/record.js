@@ -1,11 +1,17 @@
 // A single record with everything in it.
 
-import { copy, h, toast } from './dom.js';
+import { copy, download, h, toast } from './dom.js';
+import { action } from './form.js';
 import { bytes, plural, stamp, zone } from './format.js';
-import { asText, FORMS, formsOf, headerText, missing, show, sourceOf } from './payload.js';
+import { asText, FORMS, formsOf, headerText, missing, PRIMITIVES, show, sourceOf } from './payload.js';
 import { sentence } from './pieces.js';
+import { openProduce } from './produce.js';
 import { formatOf, versionLink } from './schemas.js';
 import { ask } from './server.js';
+
+const ENCODINGS = { ...PRIMITIVES, connect: 'Kafka Connect JSON, read by its embedded schema', internal: 'Kafka’s internal format' };
+
+const formats = ({ parameters: { keyFormat, valueFormat } }) => ({ keyFormat, valueFormat });
 
 // Returns a function that draws the record named in the address, if one is.
 export function openRecord(page, topic) {
@@ -16,15 +22,15 @@ export function openRecord(page, topic) {
     const [partition, offset] = name.split(':');
     loaded.set(name, {});
     try {
-      loaded.set(name, { record: await ask('record', { topic, partition, offset }, { signal: page.signal }) });
+      loaded.set(name, { record: await ask('record', { topic, partition, offset, ...formats(page) }, { signal: page.signal }) });
     } catch (error) {
       if (error.name !== 'AbortError') loaded.set(name, { error });
     }
     if (loaded.size > 50) loaded.delete(loaded.keys().next().value);
     page.redraw();
   };
-  return brief => {
-    const name = page.parameters.record;
+  return (brief, partitions) => {
+    const name = page.parameters.record && [page.parameters.record, ...Object.values(formats(page))].join(':');
     // Its transaction may have ended when it is opened again.
     if (name !== previous && loaded.get(previous)?.record?.isHeldBack) loaded.delete(previous);
     previous = name;
@@ -35,6 +41,7 @@ export function openRecord(page, topic) {
     const [partition, offset] = name.split(':');
     return h('aside.record', { 'aria-label': `Record ${offset} of partition ${partition}`, 'data-key': 'record' },
       h('header', {}, h('h2', {}, h('span.soft', {}, 'Partition '), partition, h('span.soft', {}, ', offset '), offset),
+        record && record !== brief && action('Resend', () => openProduce(page, topic, partitions, record)),
         h('button.quiet', { type: 'button', onclick: close, 'aria-label': 'Close the record' }, '✕')),
       error ? h('p.stale', {}, sentence(error.message)) : record ? content(page, topic, record, chosen)
         : h('p.loading', {}, 'Loading'));
@@ -43,10 +50,10 @@ export function openRecord(page, topic) {
 
 function content(page, topic, record, chosen) {
   const size = (record.key?.size ?? 0) + (record.value?.size ?? 0);
-  const place = { topic, partition: record.partition, offset: record.offset };
-  const header = ([name, value], part) => [h('dt.mono', {}, name), h('dd.mono', {},
+  const place = { topic, partition: record.partition, offset: record.offset, ...formats(page) };
+  const header = ([name, value], part) => h('div', {}, h('dt.mono', {}, name), h('dd.mono', {},
     value ? headerText(value) : h('span.none', {}, 'null'),
-    value && missing(value) > 0 && [rest(value), saveButton({ ...place, part })])];
+    value && missing(value) > 0 && [rest(value), saveButton({ ...place, part })]));
   return [
     record.isAborted && h('p.stale', {}, 'Its transaction was aborted. Consumers with read_committed never get it.'),
     record.isHeldBack && h('p.stale', {},
@@ -67,7 +74,8 @@ function payload(page, title, value, place, chosen, none) {
   if (!value) return h('section', {}, h('h3', {}, title), h('p.none', {}, none));
   const forms = formsOf(value);
   const form = forms.includes(chosen[title]) ? chosen[title] : forms[0];
-  const { schema, undecoded } = value;
+  const { schema, undecoded, format } = value;
+  const isGuessed = format in PRIMITIVES && !place[`${place.part}Format`];
   const source = sourceOf(value, form);
   const tab = name => h('button', { type: 'button', 'aria-pressed': String(name === form), disabled: !forms.includes(name),
     onclick: () => { chosen[title] = name; page.redraw(); } }, name);
@@ -85,7 +93,8 @@ function payload(page, title, value, place, chosen, none) {
   missing(source) > 0 && rest(source),
   schema && h('p.soft', {}, `${formatOf(schema)}: `,
     h('a', { href: versionLink(schema) }, `${schema.subject}, version ${schema.version}`), `, id ${schema.id}`),
-  undecoded && h('p.soft', {}, sentence(`not decoded: ${undecoded}`)));
+  format && h('p.soft', {}, ENCODINGS[format], isGuessed && ', guessed from its bytes. Choose another format under Columns.'),
+  undecoded && h('p.soft', {}, sentence(`not decoded${format ? ' with a schema' : ''}: ${undecoded}`)));
 }
 
 const rest = part => h('p.soft', {},
@@ -99,8 +108,6 @@ const saveButton = place => h('button.quiet', { type: 'button', title: 'Save all
   onclick: reporting(() => save(place)) }, 'Save');
 
 async function save(place) {
-  const address = URL.createObjectURL(await wholePart(place));
   const { topic, partition, offset, part } = place;
-  h('a', { href: address, download: `${topic}-${partition}-${offset}-${part}` }).click();
-  setTimeout(() => URL.revokeObjectURL(address), 10000);
+  download(await wholePart(place), `${topic}-${partition}-${offset}-${part}`);
 }

@@ -1,6 +1,8 @@
 // Records of a topic: a list that grows while the node searches, and the chosen record beside it.
 
+import { cell, measure, openColumns } from './columns.js';
 import { h } from './dom.js';
+import { openExport } from './export.js';
 import { bytes, number, plural, stamp, time, times, zone } from './format.js';
 import { brief } from './payload.js';
 import { empty, searchField, sentence } from './pieces.js';
@@ -8,6 +10,7 @@ import { openRecord } from './record.js';
 import { ask, pause } from './server.js';
 
 const STARTS = { newest: 'Newest', oldest: 'Oldest', offset: 'Offset', time: 'Time', live: 'Live' };
+const SEARCHED = ['start', 'offset', 'time', 'partition', 'key', 'text', 'isolation', 'filter', 'columns', 'keyFormat', 'valueFormat'];
 const WANTED = 50;
 const KEPT_LIVE = 500;
 // A search that finds nothing asks whether to go on after this time.
@@ -19,13 +22,14 @@ class Search {
     this.parameters = { topic, ...parameters };
     this.changed = changed;
     this.records = [];
+    this.columns = [];
     this.searched = 0;
     this.bytes = 0;
     this.stop = new AbortController();
   }
 
   get isLive() { return this.parameters.start === 'live'; }
-  get isFiltered() { return Boolean(this.parameters.key || this.parameters.text); }
+  get isFiltered() { return Boolean(this.parameters.key || this.parameters.text || this.parameters.filter); }
 
   async more() {
     if (this.isRunning) return;
@@ -41,7 +45,7 @@ class Search {
       } catch (error) {
         if (error.name === 'AbortError') break;
         this.failure = error;
-        if (!this.isLive) break;
+        if (!this.isLive || error.status === 400) break;
         await pause(1000, this.stop.signal);
       }
       this.changed();
@@ -58,6 +62,8 @@ class Search {
     this.bytes += part.bytes;
     this.isHeldBack = part.isHeldBack;
     this.failures = part.failures;
+    this.columns = part.columns;
+    this.unseenFields = part.unseenFields.filter(path => this.unseenFields?.includes(path) ?? true);
     this.schemaFailure ??= part.schemaFailure;
     // What comes live stands on top, like everything new.
     if (this.isLive) this.records = [...part.records.reverse(), ...this.records].slice(0, KEPT_LIVE);
@@ -78,7 +84,7 @@ export function recordsTab(page, topic) {
   let asked = null;
   let partitions = 0;
   const detail = openRecord(page, topic);
-  const wanted = () => (({ start, offset, time: from, partition, key, text, isolation }) => ({ start, offset, time: from, partition, key, text, isolation }))(page.parameters);
+  const wanted = () => Object.fromEntries(SEARCHED.map(name => [name, page.parameters[name]]));
 
   const restart = () => {
     const next = JSON.stringify(wanted());
@@ -101,9 +107,10 @@ export function recordsTab(page, topic) {
 
   return state => {
     partitions = state?.partitions ?? partitions;
-    const opened = detail(search?.records.find(record => keyOf(record) === page.parameters.record));
+    const opened = detail(search?.records.find(record => keyOf(record) === page.parameters.record), partitions);
     return h('section.records', { 'aria-label': 'Records' },
       toolbar(page, partitions, choose),
+      fieldBar(page, search, choose),
       search ? status(search, again, choose) : h('p.status', {}, page.parameters.start === 'time' ? 'Choose a time to start there.' : 'Type an offset to start there.'),
       h('div', { class: opened ? 'split' : '' }, h('div.list', {}, search && list(page, search, choose)), opened));
   };
@@ -142,6 +149,16 @@ function toolbar(page, partitions, choose) {
     searchField('Search keys, values and headers', text, () => {}, { class: 'text', 'data-key': 'text', ...typed(page, choose, 'text') }));
 }
 
+// A filter is applied by Enter, because half of one is not valid.
+function fieldBar(page, search, choose) {
+  const { onchange } = typed(page, choose, 'filter', text => text.trim());
+  return h('div.toolbar', {},
+    searchField('Filter by fields', page.parameters.filter ?? '', text => text || choose({ filter: '' }), { class: 'text mono', 'data-search': null, 'data-key': 'filter', autocapitalize: 'none', onchange,
+      placeholder: 'Filter by fields: after.city = "Oslo" and after.total > 100', title: 'Operators: = != < <= > >= contains, joined by and, or. $key and $headers select the other parts. Enter applies the filter.' }),
+    h('button', { type: 'button', disabled: !search, onclick: () => openColumns(page, search, choose) }, 'Columns'),
+    h('button', { type: 'button', disabled: !search?.records.length, onclick: () => openExport(page, search) }, 'Export'));
+}
+
 // What the search has done so far, and what can be done about it.
 function status(search, again, choose) {
   const { start } = search.parameters;
@@ -150,13 +167,17 @@ function status(search, again, choose) {
   let words = null;
   if (search.isLive) words = search.isRunning ? ['Waiting for new records', h('span.pulse', { 'aria-hidden': 'true' })] : 'Stopped';
   else if (search.isRunning) words = isFiltered ? (search.searched ? `Searching: ${amount}` : 'Searching') : search.records.length ? null : 'Loading';
-  else if (isFiltered) words = `${plural(search.records.length, 'record')} found in ${amount}${search.isDone ? '' : ' so far'}`;
+  else if (isFiltered && search.cursor) words = `${plural(search.records.length, 'record')} found in ${amount}${search.isDone ? '' : ' so far'}`;
   const stop = search.isRunning && (isFiltered || search.isLive) && h('button.quiet', { type: 'button', onclick: () => search.end() }, 'Stop');
   const restart = search.isLive && !search.isRunning && h('button.quiet', { type: 'button', onclick: again }, 'Continue');
+  const goOn = !search.isLive && !search.isRunning && !search.isDone && !search.isStopped && !search.failure && !search.records.length
+    && h('button.quiet', { type: 'button', onclick: () => search.more() }, 'Search further');
   return [
-    h('p.status', { role: 'status', 'data-key': 'status' }, words && h('span', {}, words), stop, restart),
+    h('p.status', { role: 'status', 'data-key': 'status' }, words && h('span', {}, words), stop, restart, goOn),
+    search.searched > 0 && search.unseenFields.length > 0 && h('p.stale', {}, 'No searched record has the field ', h('code', {}, search.unseenFields.join(', ')),
+      '. Give the whole path, in the same case as in the record.'),
     search.failures?.length > 0 && h('p.stale', {}, `Partition ${search.failures.map(([partition]) => partition).join(', ')} cannot be read: ${search.failures[0][1]}`),
-    search.failure && h('p.stale', {}, sentence(search.failure.message), ' ', h('button.quiet', { type: 'button', onclick: again }, 'Try again')),
+    search.failure && h('p.stale', {}, sentence(search.failure.message), ' ', search.failure.status !== 400 && h('button.quiet', { type: 'button', onclick: again }, 'Try again')),
     search.schemaFailure && h('p.stale', {}, sentence(search.schemaFailure),
       ' Records that need them are shown and searched as bytes. ',
       h('button.quiet', { type: 'button', onclick: again }, 'Try again')),
@@ -171,6 +192,9 @@ function list(page, search, choose) {
   // The date is left out while it is today's.
   const isToday = record => new Date(record.time).toDateString() === new Date().toDateString();
   const withDate = !records.every(isToday);
+  const columns = measure(search);
+  const value = record => !columns.length ? brief(record.value)
+    : record.columns.map((field, index) => h('span.cell', { ...columns[index], title: field?.text }, cell(field)));
   const row = record => {
     const key = keyOf(record);
     const isOpen = page.parameters.record === key;
@@ -182,11 +206,13 @@ function list(page, search, choose) {
       h('span.key.mono', {}, record.key ? brief(record.key) : h('span.none', {}, 'no key')),
       h('span.value.mono', {},
         record.isAborted && h('span.tag.bad', {}, 'aborted'), record.isHeldBack && h('span.tag.warn', {}, 'held back'),
-        record.value ? brief(record.value) : h('span.none', {}, 'tombstone'))));
+        record.value || record.columns.some(Boolean) ? value(record) : h('span.none', {}, 'tombstone'))));
   };
   return [
-    h('div.columnheads', { class: withDate ? 'dated' : '', 'aria-hidden': 'true' }, h('span', {}, `Time, ${times.inUtc ? 'UTC' : zone()}`), h('span', {}, 'Partition:offset'), h('span', {}, 'Key'), h('span', {}, 'Value')),
-    h('ol.rows', { class: withDate ? 'dated' : '' }, records.map(row)),
+    h('div', { class: columns.length > 0 ? 'tabular' : records.some(({ key }) => (key?.decoded ?? key)?.size > 32) && 'long-keys', share: columns.reduce((sum, { share }) => sum + share + 3, 0) },
+      h('div.columnheads', { class: withDate ? 'dated' : '', 'aria-hidden': 'true' }, h('span', {}, `Time, ${times.inUtc ? 'UTC' : zone()}`), h('span', {}, 'Partition:offset'), h('span', {}, 'Key'),
+        h('span.value', {}, columns.length ? search.columns.map((name, index) => h('span.cell', { ...columns[index], title: name }, name)) : 'Value')),
+      h('ol.rows', { class: withDate ? 'dated' : '' }, records.map(row))),
     !isLive && (isRunning ? h('p.soft', {}, 'Loading more') : isDone ? !isFiltered && h('p.soft', {}, records.length === 1 ? 'That is the only record.' : `That is all: ${number(records.length)} records.`)
       : h('p', {}, h('button', { type: 'button', onclick: () => search.more() }, 'Show more'))),
   ];
@@ -195,7 +221,7 @@ function list(page, search, choose) {
 function nothing({ parameters, isDone, isLive, isFiltered, searched }) {
   if (isLive) return null;
   if (isFiltered) {
-    return empty(isDone ? 'No matches' : 'Nothing found so far', isDone ? `All ${plural(searched, 'record')} were searched. The search matches substrings and ignores case.` : 'Choose a later or earlier start, or one partition, to search less.');
+    return empty(isDone ? 'No matches' : 'Nothing found so far', isDone ? `All ${plural(searched, 'record')} were searched. ${parameters.filter ? 'In a filter, = matches the whole text in the same case, and contains matches a part in any case.' : 'The search matches substrings and ignores case.'}` : 'Choose a later or earlier start, or one partition, to search less.');
   }
   if (parameters.start && parameters.start !== 'oldest') return empty('No records from there on', 'Start with the newest to see what there is.');
   return empty('There are no records', 'None was written yet, or they were deleted after their retention time. Choose Live to see new ones come.');

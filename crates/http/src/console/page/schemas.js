@@ -9,12 +9,14 @@ import { empty, link, loading, searchField, sentence, stale, table, trouble } fr
 
 /**
  * @typedef {{ subject: string, version: number, id: number, format: string | null, isDeleted: boolean }} Summary
+ * @typedef {Summary & { compatibility: string }} Row
  * @typedef {{ name: string, subject: string, version: number }} Reference
  * @typedef {Summary & { guid: string, text: string, references: Reference[] }} Details
  * @typedef {{ reader: number, writer: number, problems?: [string, string][], unknown?: string }} Reading
  * @typedef {object} Subject
  * @property {{ version: number, isDeleted: boolean }[]} versions
  * @property {number} versionCount
+ * @property {string} compatibility
  * @property {Details} shown
  * @property {Details | null} other
  * @property {Reading[] | null} readings
@@ -35,7 +37,7 @@ export const versionLink = ({ subject, version }) => `${link('schemas', subject)
 /** @param {Page} page */
 export function schemas(page) {
   page.title('Schemas');
-  /** @type {{ subjects: Summary[], found: number } | null} */
+  /** @type {{ subjects: Row[], found: number } | null} */
   let list = null;
   /** @type {Error | null} */
   let failure = null;
@@ -63,14 +65,16 @@ const noSubjects = find => find
 /** @param {{ isDeleted: boolean }} version */
 const deletedTag = ({ isDeleted }) => isDeleted && h('span.tag.plain', {}, 'deleted');
 
-/** @param {Summary[]} subjects */
+/** @param {Row[]} subjects */
 function subjectTable(subjects) {
   const rows = subjects.map(row => h('tr', { 'data-key': row.subject, 'data-row': true },
     h('th', { scope: 'row' }, h('a.mono.whole', { href: link('schemas', row.subject) }, row.subject), deletedTag(row)),
     h('td', {}, formatOf(row)),
+    h('td.soft', { title: explain(row.compatibility) }, row.compatibility),
     h('td.num', { 'data-label': 'version' }, row.version),
     h('td.num', { 'data-label': 'id' }, row.id)));
-  return table([['th.grow', 'Subject'], ['th', 'Format'], ['th.num', 'Latest version'], ['th.num', 'Id']], rows);
+  return table([['th.grow', 'Subject'], ['th', 'Format'], ['th', 'Compatibility'],
+    ['th.num', 'Latest version'], ['th.num', 'Id']], rows);
 }
 
 /**
@@ -98,7 +102,7 @@ export function subject(page, name) {
         h('h1.mono', {}, name),
         h('p', {}, `${formatOf(shown)} · ${plural(versionCount, 'version')}`)),
       toolbar(state, choose),
-      facts(shown),
+      facts(state),
       other ? h('section.schema', {},
         h('h2', {}, `From version ${other.version} to ${shown.version}`), readings?.map(verdict), changes(runs))
         : h('section.schema', {},
@@ -128,11 +132,23 @@ function toolbar({ versions, shown, other }, choose) {
     h('button.quiet', { type: 'button', onclick: () => copy(shown.text, 'Schema copied') }, 'Copy'));
 }
 
-/** @param {Details} shown */
-function facts(shown) {
+/** @param {string} level */
+function explain(level) {
+  const [direction, transitive] = level.split('_');
+  const earlier = transitive ? 'every earlier version' : 'the latest version';
+  return {
+    BACKWARD: `A new version must read the data of ${earlier}.`,
+    FORWARD: `The data of a new version must be readable by ${earlier}.`,
+    FULL: `A new version and ${earlier} must read each other’s data.`,
+  }[direction] ?? 'New versions are not checked.';
+}
+
+/** @param {Subject} state */
+function facts({ shown, compatibility }) {
   const references = shown.references.map(target => h('div', {}, h('span.mono', {}, target.name), ': ',
     h('a', { href: versionLink(target) }, `${target.subject}, version ${target.version}`)));
   return h('dl.small', {},
+    h('dt', {}, 'Compatibility'), h('dd', {}, compatibility, h('span.soft', {}, ` · ${explain(compatibility)}`)),
     h('dt', {}, 'Id'), h('dd', {}, shown.id, deletedTag(shown)),
     h('dt', {}, 'GUID'), h('dd.mono', {}, shown.guid),
     references.length > 0 && [h('dt', {}, 'Refers to'), h('dd', {}, references)]);

@@ -1,18 +1,22 @@
 //! Record filters for searches.
 
-use std::cell::LazyCell;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use raftsman_client::ConsumerRecord;
+use raftsman_schemas::readable::{FieldFilter, FieldPath};
 use raftsman_schemas::registry::wire::Part;
 
+use super::content::Content;
 use super::needle::Needle;
-use crate::console::schemas::{Decoder, Reading};
+use crate::console::answer::Failure;
 
 /// What a record must have. An empty filter finds all.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Default)]
 pub(super) struct Filter {
     key: Option<KeyFilter>,
     text: Option<Needle>,
+    fields: Option<FieldFilter>,
+    /// The paths of `fields`, each with whether any record had it.
+    seen: Vec<(FieldPath, AtomicBool)>,
 }
 
 #[derive(Debug, Clone)]
@@ -29,49 +33,71 @@ impl Filter {
             Some(whole) => KeyFilter::Whole(whole.to_owned()),
             None => KeyFilter::Part(Needle::new(key)),
         });
-        Filter { key, text: text.map(Needle::new) }
+        Filter { key, text: text.map(Needle::new), ..Filter::default() }
+    }
+
+    pub fn with_fields(self, conditions: Option<&str>) -> Result<Filter, Failure> {
+        let fields = conditions.filter(|text| !text.trim().is_empty()).map(FieldFilter::parse).transpose();
+        let fields = fields.map_err(|why| Failure::bad_request(format!("the filter is not valid: {why}")))?;
+        let seen =
+            fields.iter().flat_map(FieldFilter::paths).map(|path| (path.clone(), AtomicBool::new(false))).collect();
+        Ok(Filter { fields, seen, ..self })
     }
 
     pub fn is_empty(&self) -> bool {
-        self.key.is_none() && self.text.is_none()
+        self.key.is_none() && self.text.is_none() && self.fields.is_none()
     }
 
-    /// A key or value that has a schema is searched as JSON, and decoded only if that is needed.
-    pub fn matches(&self, record: &ConsumerRecord, decoder: &Decoder<'_>) -> bool {
-        let json = |part| match decoder.read(record, part) {
-            Reading::Decoded(_, json) => Some(json),
-            Reading::Plain | Reading::Undecoded(_) => None,
-        };
-        let key_json = LazyCell::new(|| json(Part::Key));
-        let key = || key_json.as_ref().map(String::as_bytes).or(record.key.as_deref());
+    /// Fields that no record had so far. They are probably mistyped.
+    pub fn unseen_fields(&self) -> Vec<&str> {
+        self.unseen().map(|(path, _)| path.text.as_str()).collect()
+    }
+
+    fn unseen(&self) -> impl Iterator<Item = &(FieldPath, AtomicBool)> {
+        self.seen.iter().filter(|(_, is_seen)| !is_seen.load(Ordering::Relaxed))
+    }
+
+    pub fn matches(&self, content: &Content<'_>) -> bool {
+        for (path, is_seen) in self.unseen() {
+            content.select(path, &mut |_| is_seen.store(true, Ordering::Relaxed));
+        }
+        let has = |part, needle: &Needle| content.texts(part).any(|text| needle.is_in(text));
         let has_key = match &self.key {
             None => true,
             Some(KeyFilter::Whole(whole)) => {
-                let is_that_string = |json: &String| serde_json::from_str::<String>(json).is_ok_and(|it| it == *whole);
-                key() == Some(whole.as_bytes()) || key_json.as_ref().is_some_and(is_that_string)
+                let is_that_string = |json| serde_json::from_str::<String>(json).is_ok_and(|it| it == *whole);
+                content.texts(Part::Key).any(|key| key == whole.as_bytes())
+                    || content.decoded(Part::Key).is_some_and(is_that_string)
             }
-            Some(KeyFilter::Part(part)) => key().is_some_and(|key| part.is_in(key)),
+            Some(KeyFilter::Part(part)) => has(Part::Key, part),
         };
         let has_text = |text: &Needle| {
-            let has = |bytes: Option<&[u8]>| bytes.is_some_and(|bytes| text.is_in(bytes));
-            has(json(Part::Value).as_ref().map(String::as_bytes).or(record.value.as_deref()))
-                || has(key())
-                || record.headers.iter().any(|(name, value)| text.is_in(name.as_bytes()) || has(value.as_deref()))
+            let mut headers = content
+                .record
+                .headers
+                .iter()
+                .flat_map(|(name, value)| [Some(name.as_bytes()), value.as_deref()])
+                .flatten();
+            has(Part::Value, text) || has(Part::Key, text) || headers.any(|bytes| text.is_in(bytes))
         };
-        has_key && self.text.as_ref().is_none_or(has_text)
+        has_key
+            && self.text.as_ref().is_none_or(has_text)
+            && self.fields.as_ref().is_none_or(|fields| fields.matches(&|path, visit| content.select(path, visit)))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use raftsman_client::ConsumerRecord;
     use raftsman_schemas::registry::wire::frame;
 
+    use super::super::content::Layout;
     use super::*;
     use crate::console::schemas::sample::{Sample, record, registry};
 
     fn finds_in(record: &ConsumerRecord, key: Option<&str>, text: Option<&str>) -> bool {
         let sample = Sample { current: Some(registry(3)), ..Sample::default() };
-        Filter::new(key, text).matches(record, &sample.decoder())
+        Filter::new(key, text).matches(&Content::new(record, &sample.decoder(), &Layout::default()))
     }
 
     fn finds(key: Option<&str>, text: Option<&str>) -> bool {
@@ -89,6 +115,18 @@ mod tests {
             assert!(!finds(None, Some(text)), "{text}");
         }
         assert!(Filter::new(None, None).is_empty() && finds(None, None));
+    }
+
+    #[test]
+    fn fields_are_found_in_every_part_and_missing_ones_are_reported() {
+        let mut record = record(Some(&49i32.to_be_bytes()), &frame(9, br#"{"total":7}"#));
+        record.headers = vec![("h.i".into(), Some("a".into())), ("h.i".into(), Some("b".into()))];
+        let conditions = "totl = 7 or total = 7 and $key = 49 and $headers.h.i = a and $headers.'h.i' = b";
+        let filter = Filter::default().with_fields(Some(conditions)).unwrap();
+        assert!(filter.matches(&Content::new(&record, &Sample::default().decoder(), &Layout::default())));
+        assert_eq!(filter.unseen_fields(), ["totl"]);
+        // 49 is stored as the digit 1.
+        assert!(finds_in(&record, Some("\"49\""), None) && !finds_in(&record, Some("1"), None));
     }
 
     #[test]

@@ -3,7 +3,9 @@
 //! Results are paginated: each response takes about a second and has a cursor for the next request.
 //! The page can thus show progress, and a search ends when the page stops requesting.
 
+mod content;
 mod filter;
+mod internal;
 mod needle;
 mod read;
 mod scan;
@@ -28,9 +30,12 @@ use super::query::Query;
 use super::schemas::{Decoder, Schemas};
 use super::topics;
 use super::user::ConsoleUser;
+use content::Layout;
 use filter::Filter;
 use scan::{Direction, Scan, Search};
+pub(super) use single::{Place, find};
 pub(crate) use single::{part, record};
+use view::Detail;
 
 /// Records in one answer, if the page does not ask for another number, and at most.
 const RECORDS: usize = 50;
@@ -135,7 +140,10 @@ pub(crate) async fn records(State(console): State<Shared>, user: ConsoleUser, qu
     let start = Start::of(&query)?;
     let search = Search {
         direction: start.direction(),
-        filter: Filter::new(query.get("key"), query.get("text")),
+        filter: Filter::new(query.get("key"), query.get("text")).with_fields(query.get("filter"))?,
+        layout: Layout::of(&query)?,
+        detail: if query.get("export").is_some() { Detail::EXPORT } else { Detail::LIST },
+        partition_bytes: search::RESULT_BYTES / partitions.len().max(1),
         limit: query.number("limit")?.unwrap_or(RECORDS).clamp(1, RECORDS_MAX),
         read_committed: query.get("isolation") != Some("uncommitted"),
         slice: SLICE,
@@ -147,9 +155,9 @@ pub(crate) async fn records(State(console): State<Shared>, user: ConsoleUser, qu
     }
     let _turn = Turns::take(&console.turns.searches).await?;
     let mut scans = scans(client, partitions, &start).await;
-    let decoder = Decoder::new(schemas);
+    let decoder = Decoder::readable(schemas);
     let found = search::run(&mut scans, &search, client, &decoder, PART).await;
-    Ok(answer(found, &scans, search.direction, &decoder))
+    Ok(answer(found, &scans, &search, &decoder))
 }
 
 /// # Errors
@@ -228,7 +236,8 @@ fn unreadable(at: TopicPartition, start: &Start, why: String) -> Scan {
     scan
 }
 
-fn answer(found: Vec<Value>, scans: &[Scan], direction: Direction, decoder: &Decoder<'_>) -> Json {
+fn answer(found: Vec<Value>, scans: &[Scan], search: &Search, decoder: &Decoder<'_>) -> Json {
+    let direction = search.direction;
     let is_done = scans.iter().all(|scan| scan.found.is_empty() && scan.is_done(direction));
     let failures = scans.iter().filter_map(|scan| Some(json!([scan.at.partition, scan.failure.as_ref()?])));
     Json(json!({
@@ -239,6 +248,8 @@ fn answer(found: Vec<Value>, scans: &[Scan], direction: Direction, decoder: &Dec
         "bytes": scans.iter().map(|scan| scan.tally.bytes).sum::<i64>(),
         "isHeldBack": scans.iter().any(|scan| scan.is_held_back),
         "failures": failures.collect::<Vec<_>>(),
+        "columns": search.layout.columns.iter().map(|path| &path.text).collect::<Vec<_>>(),
+        "unseenFields": search.filter.unseen_fields(),
         "schemaFailure": decoder.failure(),
     }))
 }
@@ -254,11 +265,11 @@ async fn tail(
     let deadline = Instant::now() + TAIL;
     loop {
         let mut scans = scans(client, partitions.clone(), &start).await;
-        let decoder = Decoder::new(schemas);
+        let decoder = Decoder::readable(schemas);
         let found = search::run(&mut scans, search, client, &decoder, PART).await;
         let has_failed = decoder.failure().is_some() || scans.iter().any(|scan| scan.failure.is_some());
         if !found.is_empty() || Instant::now() >= deadline || has_failed {
-            return Ok(answer(found, &scans, search.direction, &decoder));
+            return Ok(answer(found, &scans, search, &decoder));
         }
         let positions = scans.iter().map(|scan| (scan.at.partition, scan.resume_at(Direction::Forward)));
         start = Start::Cursor(Direction::Forward, positions.collect());

@@ -24,7 +24,7 @@ impl Read for Client {
 
 /// What a `read_committed` consumer does with a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Status {
+pub(crate) enum Status {
     /// Also a record outside of any transaction.
     Committed,
     Aborted,

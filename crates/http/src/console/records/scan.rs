@@ -8,9 +8,10 @@ use raftsman_client::{ClientError, ConsumerRecord, ReadRequest};
 use raftsman_types::TopicPartition;
 use serde_json::Value;
 
+use super::content::{Content, Layout};
 use super::filter::Filter;
 use super::read::{self, Read, Status};
-use super::view::brief;
+use super::view::{Detail, view, weight};
 use crate::console::schemas::Decoder;
 
 /// About how many bytes a piece has. Memory for a search depends on it, and how soon it can be
@@ -32,10 +33,14 @@ pub(super) enum Direction {
 }
 
 /// What a search looks for.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(super) struct Search {
     pub direction: Direction,
     pub filter: Filter,
+    pub layout: Layout,
+    pub detail: Detail,
+    /// The search in a partition pauses when its results take this much memory.
+    pub partition_bytes: usize,
     /// The search ends after this many records.
     pub limit: usize,
     pub read_committed: bool,
@@ -172,16 +177,21 @@ impl Scan {
         search: &Search,
         decoder: &Decoder<'_>,
     ) -> Option<i64> {
-        let started = Instant::now();
+        let (started, mut found_bytes) = (Instant::now(), 0);
         for (record, status) in records {
             self.tally.records += 1;
             self.tally.bytes += size(record);
             decoder.prepare(record).await;
-            if search.filter.matches(record, decoder) {
-                let view = brief(record, *status, decoder);
+            let content = Content::new(record, decoder, &search.layout);
+            if search.filter.matches(&content) {
+                let view = view(&content, *status, search.detail);
+                found_bytes += weight(&view);
                 self.found.push_back(Found { time: record.timestamp_ms, offset: record.offset, view });
             }
-            if self.found.len() >= search.limit || started.elapsed() >= search.slice {
+            if self.found.len() >= search.limit
+                || found_bytes >= search.partition_bytes
+                || started.elapsed() >= search.slice
+            {
                 return Some(record.offset);
             }
         }

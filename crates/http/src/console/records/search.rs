@@ -7,10 +7,13 @@ use serde_json::Value;
 
 use super::read::Read;
 use super::scan::{Direction, Scan, Search};
+use super::view::weight;
 use crate::console::schemas::Decoder;
 
 /// Partitions that are read at the same time.
 const AT_ONCE: usize = 8;
+/// Memory for the records of one response, and again for those that wait to be merged.
+pub(super) const RESULT_BYTES: usize = 8 << 20;
 
 /// Searches until enough records are found, everything has been searched, or the time is over. What
 /// is left can be searched later from [`Scan::resume_at`].
@@ -23,8 +26,8 @@ pub(super) async fn run(
 ) -> Vec<Value> {
     let started = Instant::now();
     let direction = search.direction;
-    let mut results = Vec::new();
-    while results.len() < search.limit {
+    let (mut results, mut bytes) = (Vec::new(), 0);
+    while results.len() < search.limit && bytes < RESULT_BYTES {
         let is_searching =
             |scan: &&mut Scan| scan.found.is_empty() && !scan.is_done(direction) && scan.failure.is_none();
         let mut searching: Vec<&mut Scan> = scans.iter_mut().filter(is_searching).collect();
@@ -40,7 +43,10 @@ pub(super) async fn run(
         // Each partition has its next record here, unless the time is over.
         let next = scans.iter_mut().filter(|scan| !scan.found.is_empty()).min_by_key(|scan| rank(scan, direction));
         match next.and_then(|scan| scan.found.pop_front()) {
-            Some(found) => results.push(found.view),
+            Some(found) => {
+                bytes += weight(&found.view);
+                results.push(found.view);
+            }
             None => break,
         }
     }
@@ -63,7 +69,9 @@ mod tests {
     use raftsman_client::{ClientError, ConsumerRecord, ReadRecords, ReadRequest};
     use raftsman_types::TopicPartition;
 
+    use super::super::content::Layout;
     use super::super::filter::Filter;
+    use super::super::view::Detail;
     use super::*;
     use crate::console::schemas::sample::{self, Sample};
 
@@ -99,7 +107,16 @@ mod tests {
     }
 
     fn search(direction: Direction, text: Option<&str>, limit: usize) -> Search {
-        Search { direction, filter: Filter::new(None, text), limit, read_committed: true, slice: LONG }
+        Search {
+            direction,
+            filter: Filter::new(None, text),
+            layout: Layout::default(),
+            detail: Detail::LIST,
+            partition_bytes: 64 << 10,
+            limit,
+            read_committed: true,
+            slice: LONG,
+        }
     }
 
     async fn run(scans: &mut [Scan], search: &Search, read: &impl Read, at_most: Duration) -> Vec<Value> {

@@ -10,28 +10,50 @@ use bytes::Bytes;
 use raftsman_client::{ConsumerRecord, ReadRequest};
 use raftsman_schemas::registry::wire::Part;
 use raftsman_types::ErrorCode;
+use serde::Deserialize;
 
+use super::content::{Content, Layout, Meaning};
 use super::read::{self, Status};
-use super::{Turns, partitions, view};
+use super::view::{Detail, view};
+use super::{Turns, partitions};
 use crate::console::Shared;
 use crate::console::answer::{Answer, Failure, Json};
 use crate::console::query::Query;
-use crate::console::schemas::{Decoder, Reading, Schemas};
+use crate::console::schemas::{Decoder, Schemas};
 use crate::console::user::ConsoleUser;
 use crate::unread;
 
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Place {
+    pub topic: String,
+    partition: i32,
+    offset: i64,
+}
+
+impl Place {
+    fn of(query: &Query) -> Result<Place, Failure> {
+        let missing = |name: &str| Failure::bad_request(format!("the parameter {name} is missing"));
+        let partition = query.number("partition")?.ok_or_else(|| missing("partition"))?;
+        let offset = query.number("offset")?.ok_or_else(|| missing("offset"))?;
+        Ok(Place { topic: query.need("topic")?.to_owned(), partition, offset })
+    }
+}
+
 pub(crate) async fn record(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
-    let (record, status) = find(&console, &user, &query).await?;
-    let decoder = Decoder::new(Schemas::of(&console, &user));
+    let (record, status) = find(&console, &user, &Place::of(&query)?).await?;
+    let decoder = Decoder::readable(Schemas::of(&console, &user));
     decoder.prepare(&record).await;
-    Ok(Json(view::whole(&record, status, &decoder)))
+    let mut view = view(&Content::new(&record, &decoder, &Layout::of(&query)?), status, Detail::SINGLE);
+    view["epoch"] = record.leader_epoch.into();
+    Ok(Json(view))
 }
 
 /// All bytes of a `part`: `key`, `value`, or a header by its position. With `decoded`, all of the
 /// JSON that a schema makes of a key or value.
 pub(crate) async fn part(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Result<Response, Failure> {
     let name = query.need("part")?;
-    let (record, _) = find(&console, &user, &query).await?;
+    let (record, _) = find(&console, &user, &Place::of(&query)?).await?;
     let (bytes, part) = match name {
         "key" => (record.key.clone(), Some(Part::Key)),
         "value" => (record.value.clone(), Some(Part::Value)),
@@ -39,24 +61,26 @@ pub(crate) async fn part(State(console): State<Shared>, user: ConsoleUser, query
     };
     let mut bytes = bytes.ok_or_else(|| Failure::not_found(format!("the record has no part {name:?}")))?;
     if query.get("decoded").is_some() {
-        let decoder = Decoder::new(Schemas::of(&console, &user));
+        let decoder = Decoder::readable(Schemas::of(&console, &user));
         decoder.prepare(&record).await;
         let refusal = |why| Failure::new(StatusCode::UNPROCESSABLE_ENTITY, format!("it is not decoded: {why}"));
-        bytes = match part.map_or(Reading::Plain, |part| decoder.read(&record, part)) {
-            Reading::Decoded(_, json) => Bytes::from(json),
-            Reading::Undecoded(why) => return Err(refusal(why)),
-            Reading::Plain => return Err(refusal("it names no schema".to_owned())),
+        let layout = Layout::of(&query)?;
+        bytes = match part.map_or(Meaning::Plain, |part| Content::new(&record, &decoder, &layout).decode(part)) {
+            Meaning::Decoded(_, json) => Bytes::from(json),
+            Meaning::Undecoded(why) => return Err(refusal(why)),
+            Meaning::Plain => return Err(refusal("it names no schema".to_owned())),
         };
     }
     let bytes = unread::admit(bytes).ok_or_else(|| Failure::new(StatusCode::SERVICE_UNAVAILABLE, unread::NO_ROOM))?;
     Ok(([(CONTENT_TYPE, "application/octet-stream"), (CACHE_CONTROL, "no-store")], bytes).into_response())
 }
 
-async fn find(console: &Shared, user: &ConsoleUser, query: &Query) -> Result<(ConsumerRecord, Status), Failure> {
-    let missing = |name: &str| Failure::bad_request(format!("the parameter {name} is missing"));
-    let partition = query.number("partition")?.ok_or_else(|| missing("partition"))?;
-    let offset: i64 = query.number("offset")?.ok_or_else(|| missing("offset"))?;
-    let at = partitions(console, query.need("topic")?, Some(partition))?.remove(0);
+pub(crate) async fn find(
+    console: &Shared,
+    user: &ConsoleUser,
+    place: &Place,
+) -> Result<(ConsumerRecord, Status), Failure> {
+    let (at, offset) = (partitions(console, &place.topic, Some(place.partition))?.remove(0), place.offset);
     let _turn = Turns::take(&console.turns.searches).await?;
     // Of the batches, only the one with the record is read. Most records are committed.
     for read_committed in [true, false] {

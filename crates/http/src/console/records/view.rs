@@ -2,45 +2,62 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
-use raftsman_client::ConsumerRecord;
+use raftsman_schemas::readable::FieldPath;
 use raftsman_schemas::registry::wire::Part;
 use serde_json::{Value, json};
 
+use super::content::{Content, Encoding, Meaning};
 use super::read::Status;
-use crate::console::schemas::{Decoder, Reading, summary};
+use crate::console::schemas::summary;
 
-/// Bytes of a key, a value or a header in a list of records.
-const BRIEF: usize = 512;
-/// Headers of a record in a list.
-const BRIEF_HEADERS: usize = 8;
-/// Bytes of a key, a value or a header of a single record.
-const WHOLE: usize = 4 << 20;
-
-/// A record for a list: the beginning of each of its parts.
-pub(super) fn brief(record: &ConsumerRecord, status: Status, decoder: &Decoder<'_>) -> Value {
-    view(record, status, decoder, BRIEF, BRIEF_HEADERS)
+/// How much of a record is sent.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Detail {
+    /// Of a key, a value, a header or a column.
+    bytes: usize,
+    headers: usize,
 }
 
-/// A record with everything in it, up to a generous limit.
-pub(super) fn whole(record: &ConsumerRecord, status: Status, decoder: &Decoder<'_>) -> Value {
-    let mut view = view(record, status, decoder, WHOLE, usize::MAX);
-    view["epoch"] = record.leader_epoch.into();
-    view
+impl Detail {
+    pub const LIST: Detail = Detail { bytes: 512, headers: 8 };
+    /// The page fetches larger records one by one.
+    pub const EXPORT: Detail = Detail { bytes: 16 << 10, headers: 32 };
+    pub const SINGLE: Detail = Detail { bytes: 4 << 20, headers: usize::MAX };
 }
 
-fn view(record: &ConsumerRecord, status: Status, decoder: &Decoder<'_>, most: usize, headers: usize) -> Value {
+/// Bytes of all columns of a record.
+const COLUMNS_BYTES: usize = 4 << 20;
+
+pub(super) fn view(content: &Content<'_>, status: Status, Detail { bytes: most, headers }: Detail) -> Value {
+    let record = content.record;
     let bytes = |bytes: &Option<Bytes>| bytes.as_ref().map(|bytes| part(bytes, most));
-    let with_schema = |mut view: Value, which| {
-        match decoder.read(record, which) {
-            Reading::Plain => {}
-            Reading::Undecoded(why) => view["undecoded"] = why.chars().take(most).collect::<String>().into(),
-            Reading::Decoded(usable, json) => {
+    let reason = |why: &String| Value::from(why.chars().take(most).collect::<String>());
+    let with_meaning = |mut view: Value, which| {
+        match content.meaning(which) {
+            Meaning::Plain => {}
+            Meaning::Undecoded(why) => view["undecoded"] = reason(why),
+            Meaning::Decoded(encoding, json) => {
                 view["decoded"] = part(json.as_bytes(), most);
-                view["schema"] = summary(&usable.version);
+                match encoding {
+                    Encoding::Schema(usable) => view["schema"] = summary(&usable.version),
+                    Encoding::Chosen(format) | Encoding::Guessed(format, _) => view["format"] = json!(format),
+                    Encoding::Connect => view["format"] = "connect".into(),
+                    Encoding::Internal => view["format"] = "internal".into(),
+                }
+                if let Encoding::Guessed(_, Some(why)) = encoding {
+                    view["undecoded"] = reason(why);
+                }
             }
         }
         view
     };
+    let mut room = COLUMNS_BYTES;
+    let columns = content.layout.columns.iter().map(|path| {
+        let json = column(content, path)?;
+        let shown = json.len().min(most).min(room);
+        room -= shown;
+        Some(part(json.as_bytes(), shown))
+    });
     let shown = record.headers.iter().take(headers);
     json!({
         "partition": record.partition,
@@ -49,11 +66,35 @@ fn view(record: &ConsumerRecord, status: Status, decoder: &Decoder<'_>, most: us
         "isAppendTime": record.is_log_append_time,
         "isAborted": status == Status::Aborted,
         "isHeldBack": status == Status::HeldBack,
-        "key": bytes(&record.key).map(|view| with_schema(view, Part::Key)),
-        "value": bytes(&record.value).map(|view| with_schema(view, Part::Value)),
+        "key": bytes(&record.key).map(|view| with_meaning(view, Part::Key)),
+        "value": bytes(&record.value).map(|view| with_meaning(view, Part::Value)),
         "headers": shown.map(|(name, value)| json!([name, bytes(value)])).collect::<Vec<_>>(),
         "headerCount": record.headers.len(),
+        "columns": columns.collect::<Vec<_>>(),
     })
+}
+
+/// The JSON at a path. Several values become an array.
+fn column(content: &Content<'_>, path: &FieldPath) -> Option<String> {
+    let (mut values, mut count) = (String::new(), 0);
+    content.select(path, &mut |json| {
+        values.extend([if count == 0 { "" } else { "," }, json]);
+        count += 1;
+    });
+    (count > 0).then(|| if count == 1 { values } else { format!("[{values}]") })
+}
+
+/// About how much memory a view takes.
+pub(super) fn weight(view: &Value) -> usize {
+    /// The smallest node of a map.
+    const OBJECT_BYTES: usize = 640;
+    size_of::<Value>()
+        + match view {
+            Value::String(text) => text.len(),
+            Value::Array(items) => items.iter().map(weight).sum(),
+            Value::Object(members) => OBJECT_BYTES + members.values().map(weight).sum::<usize>(),
+            _ => 0,
+        }
 }
 
 /// The first bytes as `text` or `base64`, and the `size` of all.
@@ -75,7 +116,58 @@ fn part(bytes: &[u8], most: usize) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use raftsman_client::ConsumerRecord;
+
+    use super::super::content::Layout;
     use super::*;
+    use crate::console::query::Query;
+    use crate::console::schemas::sample::{Sample, record};
+
+    fn show(record: &ConsumerRecord, query: &str) -> Value {
+        let layout = Layout::of(&Query::of(&format!("/?{query}").parse().unwrap())).unwrap();
+        view(&Content::new(record, &Sample::default().decoder(), &layout), Status::Committed, Detail::LIST)
+    }
+
+    #[test]
+    fn a_chosen_format_overrides_the_guess() {
+        let record = record(Some(&1_700_000_000_000i64.to_be_bytes()), b"ABCD");
+        assert_eq!(show(&record, "")["key"]["decoded"]["text"], "1700000000000");
+        assert_eq!(show(&record, "keyFormat=raw")["key"]["decoded"], Value::Null);
+        assert_eq!(show(&record, "valueFormat=integer")["value"]["decoded"]["text"], "1094861636");
+        assert_eq!(
+            show(&record, "valueFormat=long")["value"]["undecoded"],
+            "the chosen format has 8 bytes, and the data has 4"
+        );
+    }
+
+    #[test]
+    fn columns_keep_the_digits_of_numbers() {
+        let shown = show(&record(Some(b"k"), br#"{"a":[{"n":1.50},{"n":9007199254740993}]}"#), "columns=a.n,b,$key");
+        let texts: Value = shown["columns"].as_array().unwrap().iter().map(|it| it["text"].clone()).collect();
+        assert_eq!(texts, json!(["[1.50,9007199254740993]", null, "\"k\""]));
+    }
+
+    #[test]
+    fn internal_topics_are_decoded() {
+        let show = |topic: &str, key: &[u8], value: &[&[u8]]| {
+            show(&ConsumerRecord { topic: topic.into(), ..record(Some(key), &value.concat()) }, "")
+        };
+        let long = &1000i64.to_be_bytes();
+        let commit = show("__consumer_offsets", b"\0\x01\0\x01g\0\x01t\0\0\0\x02", &[b"\0\x02", long, b"\0\0", long]);
+        assert_eq!(
+            commit["key"]["decoded"]["text"],
+            r#"{"group":"g","topic":"t","partition":2,"type":"OffsetCommit"}"#
+        );
+        assert_eq!(
+            commit["value"]["decoded"]["text"],
+            r#"{"offset":1000,"metadata":"","commitTimestamp":"1970-01-01T00:00:01Z"}"#
+        );
+        let state = show("__transaction_state", b"\0\0\0\x01t", &[&[0; 16], b"\x04\0\0\0\0", long, long]);
+        assert!(
+            state["value"]["decoded"]["text"].as_str().unwrap().contains(r#""transactionStatus":"CompleteCommit""#)
+        );
+        assert_eq!(show("__consumer_offsets", b"\0\x63", &[])["value"]["undecoded"], "Unknown record type 99.");
+    }
 
     #[test]
     fn text_is_cut_between_characters_and_bytes_are_encoded() {

@@ -8,8 +8,8 @@ use parking_lot::Mutex;
 use raftsman_client::ConsumerRecord;
 use raftsman_schemas::Schema;
 use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Unframed};
-use raftsman_schemas::registry::{Registry, Subject, Version};
-use raftsman_types::SubjectNameStrategy;
+use raftsman_schemas::registry::{Registry, SchemaHandle, Subject};
+use raftsman_types::{SubjectNameStrategy, is_internal_topic};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
@@ -24,18 +24,13 @@ const PATIENCE: Duration = Duration::from_secs(3);
 pub(crate) enum Reading {
     /// It names no schema.
     Plain,
-    Decoded(Arc<Usable>, String),
+    Decoded(Arc<SchemaHandle>, String),
     /// It names a schema, or begins like data that does. This is why it was not decoded.
     Undecoded(String),
 }
 
-pub(crate) struct Usable {
-    pub version: Version,
-    schema: Arc<Schema>,
-}
-
 /// `None`: there is no such schema, or the caller may not know of it.
-type Lookup = Option<Result<Arc<Usable>, String>>;
+type Lookup = Option<Result<Arc<SchemaHandle>, String>>;
 
 /// Decodes records of one topic for one caller, and asks the leader of `_schemas` at most once.
 /// So it is only good for records that were written before it was made.
@@ -43,6 +38,7 @@ pub(crate) struct Decoder<'a> {
     schemas: Schemas<'a>,
     /// Whether Protobuf's fields are shown also if they are zero or empty.
     pub shows_zeros: bool,
+    is_readable: bool,
     current: Option<Arc<Registry>>,
     fresh: OnceCell<Result<Arc<Registry>, String>>,
     /// By whether it is for a key, and by id.
@@ -54,15 +50,24 @@ impl<'a> Decoder<'a> {
         Decoder {
             schemas,
             shows_zeros: false,
+            is_readable: false,
             current: schemas.source.current(),
             fresh: OnceCell::new(),
             lookups: Mutex::default(),
         }
     }
 
+    /// Decodes for people, not to the format's own JSON encoding.
+    pub fn readable(schemas: Schemas<'a>) -> Decoder<'a> {
+        Decoder { is_readable: true, ..Decoder::new(schemas) }
+    }
+
     /// Catches up with the leader if the record names a schema that its subject is not known to
     /// have. It comes before [`read`](Self::read).
     pub async fn prepare(&self, record: &ConsumerRecord) {
+        if is_internal_topic(&record.topic) && self.is_readable {
+            return;
+        }
         let is_unknown = |part| matches!(framed(record, part), Ok(Some(it)) if !self.is_certain(record, part, it.id));
         if !self.fresh.initialized() && (is_unknown(Part::Key) || is_unknown(Part::Value)) {
             let catch_up = || async {
@@ -93,14 +98,17 @@ impl<'a> Decoder<'a> {
         };
         let id = framed.id;
         let decode = |schema: &Schema| match schema {
+            _ if self.is_readable => schema.decode_readable(&framed.payload()),
             Schema::Protobuf(schema) => schema.to_json(&framed.payload(), self.shows_zeros),
             other => other.decode(&framed.payload()),
         };
         let why = match self.look_up(record, part, id) {
-            Some(Ok(usable)) => match decode(&usable.schema) {
-                Ok(json) => return Reading::Decoded(usable, json),
-                Err(why) => format!("it does not fit the schema with the id {id}: {why}"),
-            },
+            Some(Ok(usable)) => {
+                match usable.schema().map_err(|why| why.0).and_then(|it| decode(&it).map_err(|why| why.0)) {
+                    Ok(json) => return Reading::Decoded(usable, json),
+                    Err(why) => format!("it does not fit the schema with the id {id}: {why}"),
+                }
+            }
             Some(Err(why)) => why,
             None => {
                 let sign = if header(record, part).is_some() { "a header names" } else { "its first bytes could be" };
@@ -116,7 +124,7 @@ impl<'a> Decoder<'a> {
         let find = || {
             let near = Subject::of_record(SubjectNameStrategy::TopicName, &record.topic, part, || None)?;
             let version = registry.find(id, &near, |subject| self.schemas.may_read(subject))?;
-            let usable = |schema| Arc::new(Usable { version: version.clone(), schema });
+            let usable = |schema| Arc::new(SchemaHandle::new(registry, version, &schema));
             Some(self.schemas.parse(registry, version).map(usable))
         };
         let mut lookups = self.lookups.lock();
@@ -127,7 +135,7 @@ impl<'a> Decoder<'a> {
     }
 }
 
-fn header(record: &ConsumerRecord, part: Part) -> Option<&[u8]> {
+pub(crate) fn header(record: &ConsumerRecord, part: Part) -> Option<&[u8]> {
     record.headers.iter().rfind(|(name, _)| name == part.header())?.1.as_deref()
 }
 

@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use bytes::Bytes;
 use futures::future::BoxFuture;
-use raftsman_broker::schemas::SchemaService;
+use raftsman_broker::schemas::{SchemaService, large};
 use raftsman_net::panics::contain;
-use raftsman_schemas::registry::{Registry, Subject, Version, wire};
-use raftsman_schemas::{Format, Schema};
+use raftsman_schemas::registry::{Registry, SchemaHandle, Subject, Version, wire};
+use raftsman_schemas::{Format, Schema, is_large_json};
 use raftsman_types::Caller;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -24,7 +25,7 @@ use super::Shared;
 use super::answer::{Answer, Failure, Json};
 use super::query::Query;
 use super::user::ConsoleUser;
-pub(crate) use decoder::{Decoder, Reading};
+pub(crate) use decoder::{Decoder, Reading, header};
 
 /// Subjects in one answer, and versions of one subject.
 const LISTED: usize = 2_000;
@@ -113,6 +114,7 @@ impl<'a> Schemas<'a> {
     async fn compute<T: Send + 'static>(
         self,
         turns: &'static Semaphore,
+        is_large: bool,
         work: impl FnOnce(Schemas<'_>) -> T + Send + 'static,
     ) -> Result<T, Failure> {
         let busy = "this node is busy with large schemas: try again, or use the console of another node";
@@ -120,34 +122,60 @@ impl<'a> Schemas<'a> {
             return Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, busy));
         };
         let (source, caller) = (self.source.boxed(), self.caller.clone());
-        let computing = tokio::task::spawn_blocking(move || {
+        let work = move || {
             let _turn = turn;
             contain("the console's work on a schema", || work(Schemas { source: &*source, caller: &caller }))
-        });
+        };
         let failed = |why: String| Failure::new(StatusCode::INTERNAL_SERVER_ERROR, why);
-        computing.await.map_err(|why| failed(why.to_string()))?.map_err(|why| failed(why.to_string()))
+        let computed = match is_large {
+            true => large::run(work).await.map_err(|_| failed(large::FAILED.to_owned()))?,
+            false => tokio::task::spawn_blocking(work).await.map_err(|why| failed(why.to_string()))?,
+        };
+        computed.map_err(|why| failed(why.to_string()))
     }
 
     /// Returns the payload behind the schema's id, as serializers write it.
     pub async fn encode(self, wanted: WithSchema) -> Result<Vec<u8>, Failure> {
         let subject = Subject::new(&wanted.subject);
         let registry = self.fresh_for(&subject).await?;
-        self.compute(&ENCODING, move |schemas| schemas.encode_in(&registry, &subject, &wanted)).await?
+        let is_large =
+            is_large_json(wanted.text.as_bytes()) || registry.latest(&subject).is_some_and(|it| registry.is_large(it));
+        self.compute(&ENCODING, is_large, move |schemas| schemas.encode_in(&registry, &subject, &wanted)).await?
     }
 
     fn encode_in(self, registry: &Registry, subject: &Subject, wanted: &WithSchema) -> Result<Vec<u8>, Failure> {
         let version = registry.latest(subject).ok_or_else(|| no_subject(subject))?;
-        if version.content.has_rules() {
-            let why = "has rules, such as checks or the encryption of fields, which the console cannot run";
-            return Err(Failure::bad_request(format!("{subject} {why}")));
-        }
-        let payload = match (&*self.parse(registry, version).map_err(Failure::bad_request)?, &wanted.message) {
-            (schema, None) => schema.encode(&wanted.text),
-            (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, &wanted.text),
-            (_, Some(_)) => return Err(Failure::bad_request(format!("{subject} is not Protobuf: name no message"))),
+        let schema = self.parse(registry, version).map_err(Failure::bad_request)?;
+        Ok(wire::frame(version.id, &encode(version, &schema, wanted.message.as_deref(), &wanted.text)?))
+    }
+
+    /// Encodes an edited key or value with the schema, message and framing of the `original`.
+    /// `header` is the original's schema header.
+    pub async fn encode_like(
+        self,
+        usable: Arc<SchemaHandle>,
+        original: Bytes,
+        header: Option<Vec<u8>>,
+        text: String,
+    ) -> Result<Vec<u8>, Failure> {
+        let is_large = is_large_json(text.as_bytes());
+        let registry = self.fresh().await?;
+        let work = move |schemas: Schemas<'_>| {
+            let version = &usable.version;
+            let schema = &*schemas.parse(&registry, version).map_err(Failure::bad_request)?;
+            let invalid = |why: &dyn std::error::Error| Failure::bad_request(why.to_string());
+            let earlier = wire::Framed::find(&original, header.as_deref()).map_err(|why| invalid(&why))?.payload();
+            let message = schema.record_name(&earlier).filter(|_| schema.format() == Format::Protobuf);
+            let payload = encode(version, schema, message.as_deref(), &text)?;
+            let indexes_len = |payload: &[u8]| match schema {
+                Schema::Protobuf(schema) => schema.indexes_len(payload).map_err(|why| invalid(&why)),
+                _ => Ok(0),
+            };
+            // The schema ID and the message indexes stay where they are: in front, or in the header.
+            let prefix_len = original.len().saturating_sub(earlier.len() - indexes_len(&earlier)?);
+            Ok([&original[..prefix_len], &payload[indexes_len(&payload)?..]].concat())
         };
-        let misfit = |why| format!("the JSON does not fit version {} of {subject}: {why}", version.number);
-        Ok(wire::frame(version.id, &payload.map_err(misfit).map_err(Failure::bad_request)?))
+        self.compute(&ENCODING, is_large, work).await?
     }
 
     async fn list(self, find: &str) -> Answer {
@@ -155,7 +183,12 @@ impl<'a> Schemas<'a> {
         let fits = |subject: &&Subject| subject.as_str().to_lowercase().contains(&find) && self.may_read(subject);
         let mut found = registry.subjects_from(&Subject::default()).filter(fits);
         let newest = found.by_ref().take(LISTED).filter_map(|subject| newest(&registry, subject));
-        let shown: Vec<Value> = newest.map(summary).collect();
+        let row = |version: &Version| {
+            let mut row = summary(version);
+            row["compatibility"] = registry.level(&version.subject).name().into();
+            row
+        };
+        let shown: Vec<Value> = newest.map(row).collect();
         Ok(Json(json!({ "found": shown.len() + found.count(), "subjects": shown })))
     }
 
@@ -175,6 +208,7 @@ impl<'a> Schemas<'a> {
         Ok(Json(json!({
             "versions": versions.map(|it| json!({ "version": it.number, "isDeleted": it.deleted })).collect::<Value>(),
             "versionCount": registry.versions(&subject).count(),
+            "compatibility": registry.level(&subject).name(),
             "shown": self.details(shown),
             "other": other.map(|other| self.details(other)),
             "readings": readings,
@@ -195,8 +229,11 @@ impl<'a> Schemas<'a> {
     }
 
     async fn compare(self, registry: Arc<Registry>, one: Version, other: Version) -> Result<[Value; 2], Failure> {
-        self.compute(&COMPARING, move |it| [it.reading(&registry, &one, &other), it.reading(&registry, &other, &one)])
-            .await
+        let is_large = registry.is_large(&one) || registry.is_large(&other);
+        self.compute(&COMPARING, is_large, move |it| {
+            [it.reading(&registry, &one, &other), it.reading(&registry, &other, &one)]
+        })
+        .await
     }
 
     /// Whether one version can read the data of another.
@@ -211,6 +248,22 @@ impl<'a> Schemas<'a> {
         }
         reading
     }
+}
+
+fn encode(version: &Version, schema: &Schema, message: Option<&str>, text: &str) -> Result<Vec<u8>, Failure> {
+    let subject = &version.subject;
+    if version.content.has_rules() {
+        let why = "has rules, such as checks or the encryption of fields, which the console cannot run";
+        return Err(Failure::bad_request(format!("{subject} {why}")));
+    }
+    let payload = match (schema, message) {
+        (schema, None) => schema.encode_readable(text),
+        (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, text),
+        (_, Some(_)) => return Err(Failure::bad_request(format!("{subject} is not Protobuf: name no message"))),
+    };
+    payload.map_err(|why| {
+        Failure::bad_request(format!("the JSON does not fit version {} of {subject}: {why}", version.number))
+    })
 }
 
 /// The latest version, or the last one of a subject that is soft-deleted.
@@ -277,7 +330,7 @@ mod tests {
         let sample = Sample::default();
         let show = async |uri: &str| sample.schemas().show(&Query::of(&uri.parse().unwrap())).await;
         let (finish, finished) = std::sync::mpsc::channel();
-        let slow = sample.schemas().compute(&COMPARING, move |_| finished.recv_timeout(6 * TURN));
+        let slow = sample.schemas().compute(&COMPARING, false, move |_| finished.recv_timeout(6 * TURN));
         let others = async {
             show("/?subject=t-value").await.unwrap();
             let mut second = std::pin::pin!(show("/?subject=t-value&compare=1"));

@@ -80,7 +80,7 @@ impl Sample {
     }
 
     pub(in crate::console) fn decoder(&self) -> Decoder<'_> {
-        Decoder::new(self.schemas())
+        Decoder::readable(self.schemas())
     }
 }
 

@@ -7,9 +7,8 @@ use super::{At, Compared, Comparison, KEYWORD_CHANGED, MAX_PROBLEMS, Problems, W
 use crate::format::Incompatibility;
 use crate::json::clip;
 use crate::json::decimal::Decimal;
-use crate::json::model::{ANY, Id, Node, Types};
+use crate::json::model::{ANY, Budget, Id, Node, Types};
 use crate::json::pattern::Pattern;
-use crate::json::validate::property_schemas;
 
 /// The rules for properties, or those for items.
 struct Content {
@@ -57,20 +56,27 @@ struct Member {
 impl<'a> Comparison<'a> {
     pub(super) fn compare_objects(&mut self, reader: At, writer: &Writer, problems: &mut Problems) -> Compared {
         let (node, nodes) = (self.node(reader), self.nodes(writer));
+        // A branch of a union may still declare the property. Below `not`, the graphs have changed roles.
+        let is_lenient = self.is_lenient && writer.unions.is_empty() && reader.side == 0;
+        let is_open = nodes.iter().all(|node| node.additional_properties.is_none_or(|id| id == ANY));
+        let graph = self.graphs[reader.side];
+        let counts = |id: &Id| !(is_lenient && (is_open || graph[*id].possible == Types::NONE));
         for name in self.names_to_compare(node, &nodes)? {
             let member = self.property(node, &nodes, name)?;
-            self.compare_member(reader, &member, &PROPERTIES, problems)?;
+            if !is_lenient || member.declared_by_reader == member.declared_by_writer {
+                self.compare_member(reader, &member, &PROPERTIES, problems)?;
+            }
         }
         for (pattern, id) in &node.pattern_properties {
             self.compare_undeclared(reader, *id, Some(pattern), &nodes, problems)?;
         }
-        if let Some(id) = node.additional_properties {
+        if let Some(id) = node.additional_properties.filter(counts) {
             self.compare_undeclared(reader, id, None, &nodes, problems)?;
         }
         compare_required(node, self.graphs[reader.side], &nodes, problems);
         self.compare_dependencies(reader, writer, problems)?;
         self.compare_names(reader, &nodes, problems)?;
-        compare_unevaluated(node.unevaluated_properties, "unevaluatedProperties", problems);
+        compare_unevaluated(node.unevaluated_properties.filter(|_| !is_lenient), "unevaluatedProperties", problems);
         Ok(())
     }
 
@@ -246,6 +252,21 @@ impl<'a> Comparison<'a> {
         }
         Ok(())
     }
+}
+
+/// The schemas that `node` has for the property `name`.
+fn property_schemas(node: &Node, name: &str, budget: &mut Budget) -> Compared<Vec<Id>> {
+    budget.spend_bytes(name.len())?;
+    let mut schemas = Vec::from_iter(node.declared(name));
+    for (pattern, id) in &node.pattern_properties {
+        if pattern.matches(name, budget)? {
+            schemas.push(*id);
+        }
+    }
+    if schemas.is_empty() {
+        schemas.extend(node.additional_properties);
+    }
+    Ok(schemas)
 }
 
 /// Names the rule for a member that only one side declares.

@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::join_path;
 use super::model::{ANY, Budget, GaveUp, Graph, Id, Node, ROOT, Types};
+use super::validator::Validator;
 use crate::format::Incompatibility;
 
 const MAX_STEPS: usize = 1_000_000;
@@ -29,11 +30,13 @@ const KEYWORD_CHANGED: &str = "KEYWORD_ADDED_OR_CHANGED";
 type Problems = Vec<Incompatibility>;
 type Compared<T = ()> = Result<T, GaveUp>;
 
-pub(super) fn problems(reader: &Graph, writer: &Graph) -> Problems {
+pub(super) fn problems(reader: &Graph, writer: &Graph, is_lenient: bool) -> Problems {
     let mut comparison = Comparison {
         graphs: [reader, writer],
         budget: Budget(MAX_STEPS),
         depth: 0,
+        is_lenient,
+        validators: BTreeMap::new(),
         outcomes: BTreeMap::new(),
         accepted: Vec::new(),
         sameness: BTreeMap::new(),
@@ -101,6 +104,10 @@ struct Comparison<'a> {
     graphs: [&'a Graph; 2],
     budget: Budget,
     depth: usize,
+    /// Whether a property that only one side declares is assumed to fit the other side.
+    is_lenient: bool,
+    /// `None` if the subschema cannot be compiled within the budget.
+    validators: BTreeMap<At, Option<Validator>>,
     outcomes: BTreeMap<(At, Writer), Outcome>,
     /// The pairs found compatible, in that order. They may rest on assumptions.
     accepted: Vec<(At, Writer)>,

@@ -4,9 +4,11 @@ use super::{At, Compared, Comparison, KEYWORD_CHANGED, Problems, Writer, problem
 use crate::format::Incompatibility;
 use crate::json::clip;
 use crate::json::decimal::Decimal;
-use crate::json::model::{Assertions, Bound, Node, Types};
-use crate::json::validate::Validator;
-use crate::ordered::Json;
+use crate::json::model::{Assertions, Bound, Budget, Types};
+use crate::json::validator::{Plan, Validator};
+
+/// A deeper comparison leaves too little stack for the validator.
+const MAX_VALIDATED_DEPTH: usize = 60;
 
 impl Comparison<'_> {
     pub(super) fn compare_types(&self, reader: At, writer: &Writer) -> Option<Incompatibility> {
@@ -50,18 +52,30 @@ impl Comparison<'_> {
 
     /// Whether the writer has a list of values, and the reader accepts all of them.
     pub(super) fn accepts_each_value(&mut self, reader: At, writer: &Writer) -> Compared<bool> {
-        static SMALL_TYPES: [Json; 3] = [Json::Null, Json::Bool(false), Json::Bool(true)];
-        let listed = |node: &&Node| node.asserts.values.is_some();
-        let values: Vec<&Json> = match self.nodes(writer).into_iter().find(listed) {
-            Some(node) => node.asserts.values.iter().flatten().map(|(_, value)| &value.0).collect(),
+        let mut values = match self.nodes(writer).into_iter().find_map(|node| node.asserts.values.as_ref()) {
+            Some(listed) => listed.iter().map(|(text, types)| (text.as_str(), *types)).collect(),
             None if writer.types.overlaps(!(Types::NULL | Types::BOOLEAN)) => return Ok(false),
-            None => SMALL_TYPES.iter().collect(),
+            None => vec![("null", Types::NULL), ("false", Types::BOOLEAN), ("true", Types::BOOLEAN)],
         };
         self.budget.spend(values.len())?;
-        let mut validator = Validator::new(self.graphs[reader.side], &mut self.budget, 2 * self.depth);
-        let mut values = values.into_iter().filter(|value| writer.types.overlaps(Types::of(value)));
+        values.retain(|(_, types)| writer.types.overlaps(*types));
+        // Most calls compare the constants of a union's branches, which needs no validator.
+        let allowed = self.node(reader).asserts.values.as_ref();
+        if self.depth > MAX_VALIDATED_DEPTH
+            || allowed.is_some_and(|allowed| values.iter().any(|(text, _)| !allowed.contains_key(*text)))
+        {
+            return Ok(false);
+        }
+        if !self.validators.contains_key(&reader) {
+            let plan = Plan::new(self.graphs[reader.side], reader.id);
+            self.budget.spend(plan.links())?;
+            let memory = plan.memory().filter(|memory| memory / Budget::BYTES_PER_STEP < self.budget.0 / 2);
+            self.budget.spend_bytes(memory.unwrap_or(0))?;
+            self.validators.insert(reader, memory.and_then(|_| Validator::new(&plan).ok()));
+        }
         // A value that cannot be checked leaves the problems that the keywords have shown.
-        Ok(values.all(|value| matches!(validator.accepts(reader.id, value), Ok(true))) && !validator.met_unchecked)
+        let Some(validator) = &self.validators[&reader] else { return Ok(false) };
+        Ok(values.iter().all(|(text, _)| validator.certainly_accepts(text, &mut self.budget)))
     }
 }
 

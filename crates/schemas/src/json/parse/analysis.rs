@@ -73,7 +73,7 @@ impl Parser<'_> {
             possible = possible & branches.iter().fold(Types::NONE, |types, id| types | self.graph[*id].possible);
         }
         if let Some(values) = &node.asserts.values {
-            possible = possible & values.values().fold(Types::NONE, |types, value| types | Types::of(&value.0));
+            possible = possible & values.values().fold(Types::NONE, |types, value| types | *value);
         }
         if node.not == Some(ANY) {
             possible = Types::NONE;
@@ -87,8 +87,10 @@ impl Parser<'_> {
             _ => None,
         };
         let size: usize = links.iter().map(|(_, name, _)| Budget::BYTES_PER_STEP + name.len()).sum();
+        let below = node.links_in_place().iter().map(|link| self.graph[link.2].chain).max().unwrap_or(0);
 
         let node = &mut self.graph[id];
+        node.chain = below + usize::from(alias_of.is_none());
         node.pattern_properties.sort_by(|a, b| a.0.text().cmp(b.0.text()));
         (node.possible, node.has_default, node.alias_of) = (possible, has_default, alias_of);
         node.size += size + node.asserts.pattern.as_ref().map_or(0, |pattern| pattern.text().len());

@@ -7,7 +7,7 @@ use super::references::Reference;
 use super::{Draft, MAX_SUBSCHEMAS, Parser};
 use crate::json::clip;
 use crate::json::decimal::Decimal;
-use crate::json::model::{ANY, Bound, Constant, Id, LIMITS, Limit, NEVER, Node, Property, Types, identity};
+use crate::json::model::{ANY, Bound, Id, LIMITS, Limit, NEVER, Node, Property, Types, identity};
 use crate::json::pattern::Pattern;
 use crate::ordered::Json;
 
@@ -64,6 +64,7 @@ impl<'a> Parser<'a> {
         }
         let id = self.add_node(schema)?;
         let resource = self.identify(schema, id, resource)?;
+        self.resource_of.insert(id, resource);
         let scope = Scope { schema, id, resource, draft: self.resources[resource].draft };
         let only_reference = scope.draft <= Draft::V7 && schema.get("$ref").is_some();
         let is_named = scope.draft != Draft::Unnamed;
@@ -202,8 +203,7 @@ impl<'a> Parser<'a> {
     }
 
     fn read_values(&mut self, id: Id, values: &[Json]) -> Result<(), String> {
-        let mut values: BTreeMap<_, _> =
-            values.iter().map(|value| (identity(value), Constant(value.clone()))).collect();
+        let mut values: BTreeMap<_, _> = values.iter().map(|value| (identity(value), Types::of(value))).collect();
         self.count_text(id, values.keys().map(|text| text.len() + 8).sum())?;
         if let Some(earlier) = &self.graph[id].asserts.values {
             values.retain(|text, _| earlier.contains_key(text));
@@ -223,8 +223,7 @@ impl<'a> Parser<'a> {
         if let Some(pattern) = self.patterns.get(text) {
             return Ok(pattern.clone());
         }
-        let pattern = Pattern::new(text, &mut self.states_left)
-            .map_err(|why| format!("the pattern {} cannot be used: {why}", clip(text)))?;
+        let pattern = Pattern::new(text).map_err(|why| format!("the pattern {} cannot be used: {why}", clip(text)))?;
         Ok(self.patterns.entry(text).or_insert(Arc::new(pattern)).clone())
     }
 }

@@ -1,7 +1,8 @@
-//! Builds the graph of a schema: `keywords` reads each subschema, `references` links them, and
-//! `analysis` checks and completes the whole.
+//! Builds the graph of a schema: `keywords` reads each subschema, `references` links them,
+//! `dynamic` resolves dynamic references, and `analysis` checks and completes the whole.
 
 mod analysis;
+mod dynamic;
 mod keywords;
 mod references;
 
@@ -10,8 +11,9 @@ use std::sync::Arc;
 
 use super::clip;
 use super::model::{Assertions, Graph, Id, Node, ROOT, Types};
-use super::pattern::{MAX_STATES, Pattern};
-use crate::format::{Import, MAX_SCHEMA_BYTES, MAX_SCHEMA_DEPTH};
+use super::pattern::Pattern;
+use crate::format::{Import, MAX_SCHEMA_BYTES};
+use crate::memory::read_document;
 use crate::ordered::Json;
 use references::{Reference, Resource};
 
@@ -61,20 +63,22 @@ struct Parser<'a> {
     imports: BTreeMap<String, usize>,
     /// How many resources have each dynamic anchor.
     dynamic_anchors: BTreeMap<&'a str, usize>,
+    /// The dynamic references that can have several targets: a node, an index in its `refs`, and the anchor.
+    dynamic_references: BTreeMap<Id, Vec<(usize, &'a str)>>,
+    resource_of: BTreeMap<Id, usize>,
     unresolved: VecDeque<Reference<'a>>,
     /// The text of a node's reference, for messages.
     reference_texts: BTreeMap<Id, &'a str>,
     patterns: BTreeMap<&'a str, Arc<Pattern>>,
-    states_left: usize,
     copied_bytes: usize,
     /// Leads to what is being read. An error leaves it as it is.
     location: Vec<String>,
 }
 
-pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<(Json, Graph), String> {
-    let read = |text: &str, what: &str| {
-        Json::parse(text, MAX_SCHEMA_DEPTH).map_err(|error| format!("{what} cannot be read as JSON: {error}"))
-    };
+/// Returns the document, the graph, and the memory that they hold.
+pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<(Json, Graph, usize), String> {
+    let mut memory = 0;
+    let mut read = |text: &str, what: &str| read_document(text, &mut memory, &format!("{what} cannot be read as JSON"));
     let document = read(text, "the schema")?;
     let mut documents = Vec::new();
     for import in imports {
@@ -82,13 +86,15 @@ pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<(Json, Graph),
     }
 
     let never = Node { asserts: Assertions { types: Types::NONE, ..Assertions::default() }, ..Node::default() };
-    let mut parser = Parser { graph: vec![Node::default(), never], states_left: MAX_STATES, ..Parser::default() };
+    let mut parser = Parser { graph: vec![Node::default(), never], ..Parser::default() };
     parser.read_all(&document, &documents).map_err(|error| match parser.location.join("/") {
         location if location.is_empty() => error,
         location => format!("at {location}: {error}"),
     })?;
-    let graph = parser.graph;
-    Ok((document, graph))
+    let mut graph = parser.graph;
+    graph.shrink_to_fit();
+    memory += graph.iter().map(Node::memory).sum::<usize>();
+    Ok((document, graph, memory))
 }
 
 impl<'a> Parser<'a> {
@@ -104,6 +110,7 @@ impl<'a> Parser<'a> {
         while let Some(reference) = self.unresolved.pop_front() {
             self.resolve(&reference)?;
         }
+        self.resolve_dynamic_references()?;
         self.analyze()
     }
 

@@ -1,11 +1,14 @@
-//! `$id`, anchors and references. A URI is only a name: it leads to a part of the schema or of an
-//! import, or nowhere.
+//! `$id`, anchors and references. A URI is only a name: it leads to a part of the schema, of an
+//! import or of a draft's metaschema, or nowhere.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use percent_encoding::percent_decode_str;
+use referencing::meta;
 
 use super::{Draft, Parser};
+use crate::format::MAX_SCHEMA_DEPTH;
 use crate::json::clip;
 use crate::json::model::Id;
 use crate::ordered::Json;
@@ -21,7 +24,7 @@ pub(super) struct Resource<'a> {
     document: usize,
     anchors: BTreeMap<&'a str, Id>,
     /// `$recursiveAnchor` has the name "".
-    dynamic_anchors: BTreeSet<&'a str>,
+    pub dynamic_anchors: BTreeMap<&'a str, Id>,
 }
 
 pub(super) struct Reference<'a> {
@@ -77,7 +80,8 @@ impl<'a> Parser<'a> {
         for name in [Some(fragment).filter(|name| !name.is_empty()), plain, dynamic].into_iter().flatten() {
             own.anchors.entry(name).or_insert(id);
         }
-        if let Some(name) = dynamic.filter(|name| own.dynamic_anchors.insert(name)) {
+        if let Some(name) = dynamic.filter(|name| !own.dynamic_anchors.contains_key(name)) {
+            own.dynamic_anchors.insert(name, id);
             *self.dynamic_anchors.entry(name).or_default() += 1;
         }
         Ok(resource)
@@ -86,19 +90,21 @@ impl<'a> Parser<'a> {
     pub(super) fn resolve(&mut self, reference: &Reference<'a>) -> Result<(), String> {
         let (uri, fragment) = split(reference.text);
         let text = clip(reference.text);
+        if self.find_resource(reference.resource, uri)?.is_none() {
+            self.import_metaschema(join(&self.resources[reference.resource].uri, uri)?)?;
+        }
         let mut resource = self.find_resource(reference.resource, uri)?.ok_or_else(|| {
             format!("the schema refers to {text}, which is not among its references; no URL or file is ever fetched")
         })?;
         let fragment = percent_decode_str(fragment).decode_utf8_lossy().into_owned();
-        let has_dynamic = |resource: usize| self.resources[resource].dynamic_anchors.contains(fragment.as_str());
-        if reference.dynamic && has_dynamic(resource) {
+        let anchor = self.resources[resource].dynamic_anchors.get_key_value(fragment.as_str());
+        if let Some((&name, _)) = anchor.filter(|_| reference.dynamic) {
             // The outermost anchor wins, and all evaluation starts in the first resource.
-            if has_dynamic(0) {
+            if self.resources[0].dynamic_anchors.contains_key(name) {
                 resource = 0;
-            } else if self.dynamic_anchors.get(fragment.as_str()).is_some_and(|count| *count > 1) {
-                return Err(format!(
-                    "the dynamic reference {text} has several possible targets; put its anchor into the top schema"
-                ));
+            } else {
+                let index = self.graph[reference.from].refs.len();
+                self.dynamic_references.entry(reference.from).or_default().push((index, name));
             }
         }
         let missing = || format!("the schema refers to {text}, which does not exist");
@@ -110,6 +116,18 @@ impl<'a> Parser<'a> {
         };
         self.graph[reference.from].refs.push(target);
         self.reference_texts.insert(reference.from, reference.text);
+        Ok(())
+    }
+
+    fn import_metaschema(&mut self, uri: String) -> Result<(), String> {
+        if let Some(document) = metaschema(&uri) {
+            // Another spelling of the URI may have imported it.
+            let known = self.resources.iter().position(|resource| std::ptr::eq(resource.root, document));
+            self.imports.insert(uri.clone(), known.unwrap_or(self.resources.len()));
+            if known.is_none() {
+                self.read_document(&uri, document)?;
+            }
+        }
         Ok(())
     }
 
@@ -139,6 +157,37 @@ impl<'a> Parser<'a> {
             _ => None,
         })
     }
+}
+
+/// Schemas in use name the metaschemas with both `http` and `https`.
+fn metaschema(uri: &str) -> Option<&'static Json> {
+    static DOCUMENTS: LazyLock<Vec<Json>> = LazyLock::new(|| {
+        let all = [
+            &meta::DRAFT4,
+            &meta::DRAFT6,
+            &meta::DRAFT7,
+            &meta::DRAFT201909,
+            &meta::DRAFT201909_APPLICATOR,
+            &meta::DRAFT201909_CONTENT,
+            &meta::DRAFT201909_CORE,
+            &meta::DRAFT201909_FORMAT,
+            &meta::DRAFT201909_META_DATA,
+            &meta::DRAFT201909_VALIDATION,
+            &meta::DRAFT202012,
+            &meta::DRAFT202012_APPLICATOR,
+            &meta::DRAFT202012_CONTENT,
+            &meta::DRAFT202012_CORE,
+            &meta::DRAFT202012_FORMAT_ANNOTATION,
+            &meta::DRAFT202012_FORMAT_ASSERTION,
+            &meta::DRAFT202012_META_DATA,
+            &meta::DRAFT202012_UNEVALUATED,
+            &meta::DRAFT202012_VALIDATION,
+        ];
+        all.map(|it| Json::parse(&it.to_string(), MAX_SCHEMA_DEPTH).expect("printed JSON is valid")).into()
+    });
+    let name =
+        uri.strip_prefix("https").or(uri.strip_prefix("http")).filter(|it| it.starts_with("://json-schema.org/"))?;
+    DOCUMENTS.iter().find(|it| [Draft::V4, Draft::V6].iter().any(|draft| split(id_of(it, *draft)).0.ends_with(name)))
 }
 
 fn id_of(schema: &Json, draft: Draft) -> &str {

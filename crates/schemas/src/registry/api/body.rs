@@ -1,20 +1,31 @@
 //! The bodies of requests. A field that is null is treated as absent, and unknown fields are
-//! ignored.
+//! ignored. An option of Confluent's API is either applied or rejected.
 
 use serde_json::Value;
 
 use super::response::Refusal;
 use crate::Format;
+use crate::memory::json_memory;
 use crate::registry::contract::Contract;
 use crate::registry::parsing::MAX_REFERENCES;
 use crate::registry::settings::Mode;
 use crate::registry::{Level, Object, Reference, Subject, int};
 
 const MAX_NAME_BYTES: usize = 1024;
+/// For the parsed JSON of a body, without the contents of its strings.
+const MAX_BODY_MEMORY: usize = 4 << 20;
 
 /// The fields of a config beside its level and its alias.
-pub(super) const INHERITED_SETTINGS: [&str; 6] =
-    ["normalize", "compatibilityGroup", "defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"];
+pub(super) const INHERITED_SETTINGS: [&str; 8] = [
+    "normalize",
+    "validateNewSchemas",
+    "compatibilityPolicy",
+    "compatibilityGroup",
+    "defaultMetadata",
+    "overrideMetadata",
+    "defaultRuleSet",
+    "overrideRuleSet",
+];
 
 /// A schema that is to be registered, looked up or checked.
 #[derive(Debug, Clone)]
@@ -33,10 +44,27 @@ fn fields(body: &[u8]) -> Result<Object, Refusal> {
     if body.len() > super::MAX_BODY_BYTES {
         return Err(Refusal::BodyTooLarge);
     }
+    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    if json_memory(body) > MAX_BODY_MEMORY {
+        return Err(Refusal::BadBody(format!(
+            "The fields around the schema would take more than {} MiB of memory. Send the schema as a string, and \
+             less metadata",
+            MAX_BODY_MEMORY >> 20
+        )));
+    }
     match serde_json::from_slice(body) {
         Ok(Value::Object(fields)) => Ok(fields.into_iter().filter(|(_, value)| !value.is_null()).collect()),
         Err(error) if !body.is_empty() => Err(Refusal::BadRequest(format!("The request's body is not JSON: {error}"))),
         _ => Err(Refusal::BadBody("The request's body must be a JSON object".into())),
+    }
+}
+
+/// Accepts these options only with a value that asks for nothing.
+fn reject_unsupported(fields: &Object, names: &[&str]) -> Result<(), Refusal> {
+    let is_off = |value: &Value| *value == false || *value == "" || value.as_array().is_some_and(Vec::is_empty);
+    match names.iter().find(|name| fields.get(**name).is_some_and(|value| !is_off(value))) {
+        Some(name) => Err(Refusal::BadBody(format!("This registry does not support the field {name}. Remove it"))),
+        None => Ok(()),
     }
 }
 
@@ -69,6 +97,7 @@ pub(super) fn check_name(subject: &Subject) -> Result<(), Refusal> {
 
 pub(super) fn submission(body: &[u8], normalize: bool) -> Result<Box<Submission>, Refusal> {
     let mut fields = fields(body)?;
+    reject_unsupported(&fields, &["schemaTagsToAdd", "schemaTagsToRemove", "propagateSchemaTags"])?;
     let format = match take_text(&mut fields, "schemaType")?.filter(|name| !name.is_empty()) {
         None => Format::Avro,
         Some(name) => Format::from_name(&name).ok_or_else(|| wrong_type("schemaType", "AVRO, PROTOBUF or JSON"))?,
@@ -96,14 +125,22 @@ pub(super) fn submission(body: &[u8], normalize: bool) -> Result<Box<Submission>
 /// The fields of a config that a request changes. An empty string removes one, and becomes null.
 pub(super) fn config(body: &[u8]) -> Result<Object, Refusal> {
     let mut fields = fields(body)?;
+    reject_unsupported(&fields, &["validateFields", "validateRules", "aliasForDeks"])?;
     let mut changes = Object::new();
     if let Some(level) = fields.get("compatibility").or(fields.get("compatibilityLevel")) {
         let level = level.as_str().and_then(Level::from_name).ok_or(Refusal::InvalidLevel)?;
         changes.insert("compatibilityLevel".into(), level.name().into());
     }
-    if let Some(normalize) = fields.remove("normalize") {
-        let normalize = normalize.as_bool().ok_or_else(|| wrong_type("normalize", "true or false"))?;
-        changes.insert("normalize".into(), normalize.into());
+    for name in ["normalize", "validateNewSchemas", "validateFields", "validateRules"] {
+        if let Some(flag) = fields.remove(name) {
+            changes.insert(name.into(), flag.as_bool().ok_or_else(|| wrong_type(name, "true or false"))?.into());
+        }
+    }
+    if let Some(policy) = take_text(&mut fields, "compatibilityPolicy")?.map(|it| it.to_ascii_uppercase()) {
+        if !["", "STRICT", "LENIENT"].contains(&policy.as_str()) {
+            return Err(wrong_type("compatibilityPolicy", "STRICT or LENIENT"));
+        }
+        changes.insert("compatibilityPolicy".into(), (!policy.is_empty()).then_some(policy).into());
     }
     for name in ["alias", "compatibilityGroup"] {
         if let Some(text) = take_text(&mut fields, name)? {

@@ -17,11 +17,11 @@ impl<'a> Call<'a> {
     /// The records are dropped if the reply is a refusal.
     pub(super) fn change(&self, change: &Change, records: &mut Vec<Record>) -> Reply {
         let Self { registry, subject, .. } = self;
-        if !matches!(change, Change::Register(_) | Change::SetMode { .. } | Change::DeleteMode) {
+        if !matches!(change, Change::Register(..) | Change::SetMode { .. } | Change::DeleteMode) {
             self.require_writable()?;
         }
         match *change {
-            Change::Register(ref submission) => self.register(submission, records),
+            Change::Register(ref submission, view) => self.register(submission, view, records),
             Change::DeleteSubject { permanent } => self.delete_subject(permanent, records),
             Change::DeleteVersion { number, permanent } => self.delete_version(number, permanent, records),
             Change::DeleteContext => {

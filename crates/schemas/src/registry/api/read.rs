@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::body::INHERITED_SETTINGS;
-use super::request::{Filter, Page, Read, View};
+use super::request::{Filter, Page, Read, TextFormat, View};
 use super::response::{Refusal, Reply};
 use super::{Call, Response, ok};
 use crate::registry::wire::SchemaId;
@@ -46,15 +46,16 @@ impl<'a> Call<'a> {
                 self.show(self.find(SchemaId::Guid(guid))?, view, object([("guid", guid.to_string().into())]))
             }
             Read::IdsOfGuid { guid } => self.ids_of(guid),
-            Read::Versions { filter, page } => {
+            Read::Versions { deleted_as_negative, filter, page } => {
                 self.require_subject(filter)?;
-                list(registry.versions(subject).filter(|it| filter.passes(it.deleted)).map(|it| it.number), page)
+                let number = |it: &Version| if it.deleted && deleted_as_negative { -it.number } else { it.number };
+                list(registry.versions(subject).filter(|it| filter.passes(it.deleted)).map(number), page)
             }
             Read::Version { number, filter, view } => self.show_version(self.version(number, filter)?, view),
-            Read::ReferencedBy { number, page } => list(
-                self.visible_ids(registry.referring_to(self.version(number, Filter::All)?).filter(|it| !it.deleted)),
-                page,
-            ),
+            Read::ReferencedBy { filter, number, page } => {
+                let referrers = registry.referring_to(self.version(number, Filter::All)?);
+                list(self.visible_ids(referrers.filter(|it| filter.passes(it.deleted))), page)
+            }
             Read::LatestWith { ref properties, filter, view } => {
                 self.require_subject(filter)?;
                 let has = |it: &Version| properties.iter().all(|(k, v)| it.content.contract.property(k) == Some(v));
@@ -179,22 +180,36 @@ impl<'a> Call<'a> {
         if !version.content.references.iter().all(|it| self.may_see(&version.subject.resolve(&it.subject))) {
             return Err(Refusal::HiddenReference);
         }
-        let serialized = self.serialized(version, view)?;
+        let formatted = self.formatted(version, view)?;
         if view.text_only {
-            return Ok(Response { status: 200, body: serialized.unwrap_or_else(|| version.content.text.clone()) });
+            return Ok(Response { status: 200, body: formatted.unwrap_or_else(|| version.content.text.clone()) });
         }
         let mut fields = self.fields(version, fields);
-        fields.extend(object([("schema", serialized.into())]));
+        fields.extend(object([("schema", formatted.into())]));
+        if let Some(Value::Array(shown)) = fields.get_mut("references").filter(|_| view.qualifies_references) {
+            for (shown, reference) in shown.iter_mut().zip(&version.content.references) {
+                shown["subject"] = version.subject.resolve(&reference.subject).as_str().into();
+            }
+        }
         ok(fields)
     }
 
-    fn serialized(&self, version: &Version, view: View) -> Result<Option<String>, Refusal> {
-        if !view.serialized || version.content.format() != Some(Format::Protobuf) {
-            return Ok(None);
-        }
-        Ok(match &*self.registry.parse(version)? {
-            Schema::Protobuf(schema) => Some(schema.serialized()),
-            Schema::Avro(_) | Schema::Json(_) => None,
+    /// `None` stands for the stored text.
+    fn formatted(&self, version: &Version, view: View) -> Result<Option<String>, Refusal> {
+        let schema = match (view.format, version.content.format()) {
+            (Some(TextFormat::Resolved), Some(Format::Avro)) => {
+                self.registry.parse_visible(version, |it| self.may_see(it))?
+            }
+            (Some(TextFormat::Serialized | TextFormat::IgnoreExtensions), Some(Format::Protobuf)) => {
+                self.registry.parse(version)?
+            }
+            _ => return Ok(None),
+        };
+        Ok(match (&*schema, view.format) {
+            (Schema::Avro(schema), _) => Some(schema.resolved_text()?),
+            (Schema::Protobuf(schema), Some(TextFormat::Serialized)) => Some(schema.serialized()),
+            (Schema::Protobuf(schema), _) => Some(schema.text_without_extensions()),
+            (Schema::Json(_), _) => None,
         })
     }
 
@@ -231,8 +246,12 @@ fn list(items: impl IntoIterator<Item = impl Into<Value>>, page: Page) -> Reply 
                 "The list has more than {MAX_LIST_BYTES} bytes. Ask for it in pages, with offset and limit={index}"
             )));
         }
-        body.push_str(if index == 0 { "" } else { "," });
-        body.push_str(&item.into().to_string());
+        let item = item.into().to_string();
+        // Doubling would take twice the limit.
+        if body.capacity() < body.len() + item.len() + 2 {
+            body.reserve_exact(body.len() / 8 + item.len() + 2);
+        }
+        body.extend([if index == 0 { "" } else { "," }, &item]);
     }
     body.push(']');
     Ok(Response { status: 200, body })

@@ -10,17 +10,18 @@ use super::body::{Submission, check_name};
 use super::request::{Filter, Right, View};
 use super::response::{Refusal, Reply};
 use super::{Call, ok};
+use crate::avro::Checks;
 use crate::registry::content::{Fingerprint, md5_of};
 use crate::registry::contract::Contract;
-use crate::registry::parsing::parse;
+use crate::registry::parsing::{Imports, parse};
 use crate::registry::record::Key;
 use crate::registry::settings::Mode;
 use crate::registry::{Content, Guid, Object, Record, Reference, Version, object};
-use crate::{Format, MAX_SCHEMA_BYTES, Schema};
+use crate::{Format, InvalidSchema, MAX_SCHEMA_BYTES, Schema};
 
 /// How many of a subject's newest versions, and how much of their text, are searched for another
 /// spelling of a schema. Each has to be parsed once.
-const MAX_RESPELLED_VERSIONS: usize = 100;
+const MAX_RESPELLED_VERSIONS: usize = 1000;
 const MAX_RESPELLED_BYTES: usize = 2 * MAX_SCHEMA_BYTES;
 
 /// How much text one request may have compared. The new schema counts once for each version.
@@ -31,6 +32,8 @@ const MAX_MESSAGES: usize = 20;
 /// A submitted schema that is valid.
 struct Candidate {
     schema: Schema,
+    /// An invalid Avro name or default. The schema can be found and imported, but not registered as new.
+    flaw: Option<InvalidSchema>,
     normalize: bool,
     normalized: OnceCell<Guid>,
     /// With the metadata and rules as they were sent.
@@ -40,7 +43,7 @@ struct Candidate {
 }
 
 impl<'a> Call<'a> {
-    pub(super) fn register(&self, submission: &Submission, records: &mut Vec<Record>) -> Reply {
+    pub(super) fn register(&self, submission: &Submission, view: View, records: &mut Vec<Record>) -> Reply {
         let Self { registry, subject, .. } = self;
         let importing = registry.mode(subject) == Mode::Import && submission.id.is_some();
         let as_asked = |version: &Version| {
@@ -50,10 +53,10 @@ impl<'a> Call<'a> {
         };
         let candidate = match self.candidate(submission, importing) {
             Ok(candidate) => candidate,
-            Err(refusal) => return self.registered(self.verbatim(submission, &as_asked).ok_or(refusal)?),
+            Err(refusal) => return self.registered(self.verbatim(submission, &as_asked).ok_or(refusal)?, view),
         };
         if let Some(existing) = self.existing(&candidate, &as_asked) {
-            return self.registered(existing);
+            return self.registered(existing, view);
         }
         self.require_writable()?;
         check_name(subject)?;
@@ -72,11 +75,11 @@ impl<'a> Call<'a> {
             records.push(Key::Context(context).with(value));
         }
         records.push(version.to_record());
-        self.registered(&version)
+        self.registered(&version, view)
     }
 
-    fn registered(&self, version: &Version) -> Reply {
-        if self.extended { self.show_version(version, View::default()) } else { ok(json!({"id": version.id})) }
+    fn registered(&self, version: &Version, view: View) -> Reply {
+        if self.extended { self.show_version(version, view) } else { ok(json!({"id": version.id})) }
     }
 
     fn next_version(&self, asked: Option<i32>, candidate: Candidate) -> Result<Version, Refusal> {
@@ -185,7 +188,7 @@ impl<'a> Call<'a> {
         if !imports.iter().all(|(_, import)| self.may_see(&import.subject)) {
             return Err(hidden());
         }
-        let schema = parse(format, text, &imports)?;
+        let (schema, flaw) = self.parse_submitted(format, text, &imports)?;
         let text = match (normalize, importing && !is_base64(text)) {
             (true, _) => schema.normalized_text(),
             // The GUID depends on every byte.
@@ -201,7 +204,24 @@ impl<'a> Call<'a> {
         let inherited = sent.contract.or(latest.map_or(&Contract::default(), |latest| &latest.contract));
         let contract = if importing { sent.contract.clone() } else { registry.complete_contract(subject, inherited) };
         let complete = if contract == sent.contract { sent.clone() } else { content(contract) };
-        Ok(Candidate { schema, normalize, normalized: OnceCell::new(), sent, complete })
+        Ok(Candidate { schema, flaw, normalize, normalized: OnceCell::new(), sent, complete })
+    }
+
+    fn parse_submitted(
+        &self,
+        format: Format,
+        text: &str,
+        imports: &Imports<'_>,
+    ) -> Result<(Schema, Option<InvalidSchema>), InvalidSchema> {
+        let checks = match self.registry.setting(&self.subject, "validateNewSchemas").and_then(Value::as_bool) {
+            Some(true) => Checks::All,
+            Some(false) => Checks::None,
+            None => Checks::Names,
+        };
+        match parse(checks, format, text, imports) {
+            Err(flaw) if format == Format::Avro => Ok((parse(Checks::None, format, text, imports)?, Some(flaw))),
+            parsed => Ok((parsed?, None)),
+        }
     }
 
     /// A hidden subject gets the same refusal as a missing one.
@@ -222,7 +242,7 @@ impl<'a> Call<'a> {
             let mut bytes = 0;
             (registry.versions(subject).rev().filter(|version| counts(version)).take(MAX_RESPELLED_VERSIONS))
                 .take_while(|version| {
-                    bytes += version.content.text.len();
+                    bytes += registry.text_bytes(subject, &version.content.text, &version.content.references);
                     bytes <= MAX_RESPELLED_BYTES
                 })
                 .find(|version| self.is_respelling(candidate, version))
@@ -242,26 +262,31 @@ impl<'a> Call<'a> {
     }
 
     /// Registries print a schema in different ways, and Karapace sorts the keys of JSON. A client
-    /// must still find its schema after `_schemas` has moved here.
+    /// must still find its schema after `_schemas` has moved here. Generated Avro classes have their
+    /// references written out.
     fn is_respelling(&self, candidate: &Candidate, version: &Version) -> bool {
         let (stored, sent) = (&version.content, &candidate.sent);
         let sorted = |content: &Content| content.references.iter().cloned().collect::<BTreeSet<_>>();
+        let is_avro = stored.format() == Some(Format::Avro);
         if stored.schema_type != sent.schema_type
-            || (stored.contract != sent.contract && stored.contract != candidate.complete.contract)
-            || sorted(stored) != sorted(sent)
+            || ![sent, &candidate.complete].iter().any(|it| it.contract.finds(&stored.contract, version.number))
+            || !(sorted(stored) == sorted(sent) || (is_avro && sent.references.is_empty()))
         {
             return false;
         }
-        let fingerprint = stored.fingerprint.get_or_init(|| {
-            let schema = self.registry.parse(version).ok()?;
-            let normalized = schema.normalized_text();
+        let compute = || {
+            let schema = self.registry.parse_visible(version, |subject| self.may_see(subject)).ok()?;
+            let normalized = identity(&schema);
             let has_sorted_keys = schema.format() == Format::Json && stored.text == normalized;
-            let respelled = has_sorted_keys || stored.text != schema.canonical_text();
+            let respelled = is_avro || has_sorted_keys || stored.text != schema.canonical_text();
             Some(Fingerprint { normalized: md5_of(&normalized), respelled })
-        });
+        };
+        // What references stand for depends on the context, and on the caller's permissions.
+        let fingerprint =
+            if stored.references.is_empty() { *stored.fingerprint.get_or_init(compute) } else { compute() };
         fingerprint.is_some_and(|Fingerprint { normalized, respelled }| {
-            (respelled || candidate.normalize)
-                && normalized == *candidate.normalized.get_or_init(|| md5_of(&candidate.schema.normalized_text()))
+            (respelled || candidate.normalize || (stored.text == sent.text && stored.references == sent.references))
+                && normalized == *candidate.normalized.get_or_init(|| md5_of(&identity(&candidate.schema)))
         })
     }
 
@@ -280,7 +305,11 @@ impl<'a> Call<'a> {
         candidate: &Candidate,
         earlier: impl Iterator<Item = &'a Version>,
     ) -> Result<Vec<String>, Refusal> {
+        if let Some(flaw) = &candidate.flaw {
+            return Err(Refusal::InvalidSchema(format!("{flaw}. To accept it, set validateNewSchemas to false")));
+        }
         let level = self.registry.level(&self.subject);
+        let is_lenient = self.registry.setting(&self.subject, "compatibilityPolicy").is_some_and(|it| it == "LENIENT");
         let mut bytes = 0;
         for version in earlier.take(level.reach()) {
             bytes += version.content.text.len() + candidate.sent.text.len();
@@ -297,7 +326,7 @@ impl<'a> Call<'a> {
                     version.number
                 ))
             })?;
-            let violations = level.check(&candidate.schema, &[(version.number, &old)]);
+            let violations = level.check_with_policy(&candidate.schema, &[(version.number, &old)], is_lenient);
             if !violations.is_empty() {
                 let more =
                     (violations.len() > MAX_MESSAGES).then(|| format!("and {} more", violations.len() - MAX_MESSAGES));
@@ -306,6 +335,10 @@ impl<'a> Call<'a> {
         }
         Ok(Vec::new())
     }
+}
+
+fn identity(schema: &Schema) -> String {
+    if let Schema::Avro(schema) = schema { schema.identity() } else { schema.normalized_text() }
 }
 
 /// Protobuf can arrive as a descriptor in base64, but is always stored as text.

@@ -1,6 +1,7 @@
 //! Requests, and what a driver has to know of each.
 
 use super::body::Submission;
+use crate::registry::parsing::SMALL_TEXT_BYTES;
 use crate::registry::settings::Mode;
 use crate::registry::wire::SchemaId;
 use crate::registry::{Guid, Object, Registry, Subject};
@@ -72,6 +73,7 @@ pub(super) enum Read {
         guid: Guid,
     },
     Versions {
+        deleted_as_negative: bool,
         filter: Filter,
         page: Page,
     },
@@ -81,6 +83,7 @@ pub(super) enum Read {
         view: View,
     },
     ReferencedBy {
+        filter: Filter,
         number: i32,
         page: Page,
     },
@@ -109,7 +112,7 @@ pub(super) enum Read {
 
 #[derive(Debug, Clone)]
 pub(super) enum Change {
-    Register(Box<Submission>),
+    Register(Box<Submission>, View),
     DeleteSubject {
         permanent: bool,
     },
@@ -152,8 +155,20 @@ pub(super) struct Page {
 pub(super) struct View {
     /// The schema's text alone, with no JSON around it.
     pub text_only: bool,
+    pub format: Option<TextFormat>,
+    /// Whether the subjects of references include their context.
+    pub qualifies_references: bool,
+}
+
+/// Each applies to one type of schema. Clients ask for it before they know the type.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum TextFormat {
+    /// Avro with its references written out.
+    Resolved,
     /// Protobuf as a `FileDescriptorProto` in base64.
-    pub serialized: bool,
+    Serialized,
+    /// Protobuf without extensions and custom options.
+    IgnoreExtensions,
 }
 
 impl Request {
@@ -208,11 +223,26 @@ impl Request {
                 | Read::ByGuid { view, .. }
                 | Read::Version { view, .. }
                 | Read::LatestWith { view, .. },
-            ) => view.serialized,
+            ) => view.format.is_some(),
             Operation::Read(Read::Lookup { .. } | Read::Compatibility { .. })
-            | Operation::Change(Change::Register(_)) => true,
+            | Operation::Change(Change::Register(..)) => true,
             _ => false,
         }
+    }
+
+    /// Whether it may parse a schema that [is large](Registry::is_large).
+    pub fn is_large(&self, registry: &Registry) -> bool {
+        if !self.parses() {
+            return false;
+        }
+        let subject = registry.follow_alias(self.subject_of_id(registry, |_| true).unwrap_or(&self.subject));
+        if let Operation::Read(Read::Lookup { submission, .. } | Read::Compatibility { submission, .. })
+        | Operation::Change(Change::Register(submission, _)) = &self.operation
+            && registry.text_bytes(&subject, &submission.text, &submission.references) > SMALL_TEXT_BYTES
+        {
+            return true;
+        }
+        registry.versions(&subject).any(|version| registry.is_large(version))
     }
 
     /// The right that it needs, on a subject or with `None` on the registry as a whole. `answer`
@@ -238,7 +268,7 @@ impl Request {
                 Read::Config { .. } | Read::Mode { .. } => Right::ReadSettings,
             },
             Operation::Change(change) => match change {
-                Change::Register(_) => Right::Write,
+                Change::Register(..) => Right::Write,
                 Change::DeleteSubject { .. } | Change::DeleteVersion { .. } | Change::DeleteContext => Right::Delete,
                 Change::SetConfig(_) | Change::DeleteConfig | Change::SetMode { .. } | Change::DeleteMode => {
                     Right::ChangeSettings

@@ -71,6 +71,7 @@ impl Router<'_> {
                 read(prefix, Read::Subjects { all_contexts, filter: query.filter(), page: query.page()? })
             }
             ("GET", ["schemas"]) => {
+                query.reject_unsupported(&["aliases", "ruleType", "resourceType", "associationType", "lifecycle"])?;
                 let ((prefix, all_contexts), latest_only) = (self.prefix(), query.flag("latestOnly"));
                 read(prefix, Read::Schemas { all_contexts, latest_only, filter: query.filter(), page: query.page()? })
             }
@@ -122,7 +123,7 @@ impl Router<'_> {
         Ok(match path {
             ["ids", text] | ["ids", text, "schema"] => Read::ById {
                 id: id(text)?,
-                view: query.view(path.len() == 3),
+                view: query.view(path.len() == 3)?,
                 with_max_id: query.flag("fetchMaxId"),
                 with_subjects: query.flag("includeSubjects"),
             },
@@ -132,7 +133,7 @@ impl Router<'_> {
             ["ids", text, "versions"] => {
                 Read::VersionsOfId { id: id(text)?, filter: query.filter(), page: query.page()? }
             }
-            ["guids", text] => Read::ByGuid { guid: guid(text)?, view: query.view(false) },
+            ["guids", text] => Read::ByGuid { guid: guid(text)?, view: query.view(false)? },
             ["guids", text, "ids"] => Read::IdsOfGuid { guid: guid(text)? },
             _ => return Err(Refusal::NoSuchPath),
         })
@@ -140,21 +141,26 @@ impl Router<'_> {
 
     fn in_subject(&self, path: &[&str]) -> Result<Operation, Refusal> {
         let query = &self.query;
-        let (filter, view, permanent) = (query.filter(), query.view(path.len() == 3), query.flag("permanent"));
+        let (filter, view, permanent) = (query.filter(), query.view(path.len() == 3)?, query.flag("permanent"));
         let change = |change| Ok(Operation::Change(change));
         Ok(Operation::Read(match (self.method, path) {
-            ("POST", ["versions"]) => return change(Change::Register(self.submission()?)),
+            ("POST", ["versions"]) => {
+                query.reject_unsupported(&["force"])?;
+                return change(Change::Register(self.submission()?, view));
+            }
             ("DELETE", []) => return change(Change::DeleteSubject { permanent }),
             ("DELETE", ["versions", text]) => {
                 return change(Change::DeleteVersion { number: version(text)?, permanent });
             }
             ("POST", []) => Read::Lookup { submission: self.submission()?, filter, view },
-            ("GET", ["versions"]) => Read::Versions { filter, page: query.page()? },
+            ("GET", ["versions"]) => {
+                Read::Versions { deleted_as_negative: query.flag("deletedAsNegative"), filter, page: query.page()? }
+            }
             ("GET", ["versions", text] | ["versions", text, "schema"]) => {
                 Read::Version { number: version(text)?, filter, view }
             }
             ("GET", ["versions", text, "referencedby"]) => {
-                Read::ReferencedBy { number: version(text)?, page: query.page()? }
+                Read::ReferencedBy { filter, number: version(text)?, page: query.page()? }
             }
             ("GET", ["metadata"]) => {
                 let pairs = query.all("key").zip(query.all("value"));
@@ -165,6 +171,7 @@ impl Router<'_> {
     }
 
     fn settings(&self, kind: &str) -> Result<Operation, Refusal> {
+        self.query.reject_unsupported(&["recursive"])?;
         let (inherited, force) = (self.query.flag("defaultToGlobal"), self.query.flag("force"));
         Ok(match (self.method, kind) {
             ("GET", "config") => Operation::Read(Read::Config { inherited }),

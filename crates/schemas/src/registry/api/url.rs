@@ -2,7 +2,7 @@
 
 use percent_encoding::percent_decode_str;
 
-use super::request::{Filter, Page, View};
+use super::request::{Filter, Page, TextFormat, View};
 use super::response::Refusal;
 
 /// Splits before it decodes, because a subject may contain an encoded `/`.
@@ -64,7 +64,32 @@ impl Query {
         Ok(Page { offset: number("offset")?.unwrap_or(0), limit: number("limit")?.unwrap_or(usize::MAX) })
     }
 
-    pub fn view(&self, text_only: bool) -> View {
-        View { text_only, serialized: self.get("format").is_some_and(|it| it.eq_ignore_ascii_case("serialized")) }
+    pub fn view(&self, text_only: bool) -> Result<View, Refusal> {
+        let word = |name| self.get(name).unwrap_or_default().trim().to_ascii_lowercase();
+        let invalid = |name, values| Err(Refusal::BadRequest(format!("The parameter {name} must be {values}")));
+        let format = match word("format").as_str() {
+            "" | "default" => None,
+            "serialized" => Some(TextFormat::Serialized),
+            "resolved" => Some(TextFormat::Resolved),
+            "ignore_extensions" => Some(TextFormat::IgnoreExtensions),
+            _ => return invalid("format", "default, resolved, serialized or ignore_extensions"),
+        };
+        let qualifies_references = match word("referenceFormat").as_str() {
+            "" | "default" => false,
+            "qualified" => true,
+            _ => return invalid("referenceFormat", "default or qualified"),
+        };
+        self.reject_unsupported(&["findTags"])?;
+        Ok(View { text_only, format, qualifies_references })
+    }
+
+    /// Accepts these options of Confluent's API only with a value that asks for nothing.
+    pub fn reject_unsupported(&self, names: &[&str]) -> Result<(), Refusal> {
+        match names.iter().find(|name| self.all(name).any(|it| !it.is_empty() && !it.eq_ignore_ascii_case("false"))) {
+            Some(name) => {
+                Err(Refusal::BadRequest(format!("This registry does not support the parameter {name}. Remove it")))
+            }
+            None => Ok(()),
+        }
     }
 }

@@ -36,17 +36,23 @@ fn circular_long_exponential_and_huge_schemas_are_refused() {
 fn hostile_patterns_are_refused_or_matched_quickly() {
     on_small_stack(|| {
         let with = |pattern: &str| format!("{{'pattern':'{pattern}'}}");
-        for pattern in ["((a{100}){100}){100}", r"\\p{L}{1000}", "a{99999999999999999999999}"] {
-            assert!(complaint(&schema(&with(pattern)), "'a'").contains("is too large"));
+        for pattern in ["((a{100}){100}){100}", "a{99999999999999999999999}"] {
+            assert!(complaint(&schema(&with(pattern)), "'a'").contains("too many steps"), "{pattern}");
         }
-        let many: Vec<_> = (0..501).map(|index| with(&format!("a{{999999}}{index}"))).collect();
-        assert_refused(&format!("{{'allOf':[{}]}}", many.join(",")), "too many or too large");
+        assert!(complaint(&schema(&with(&r"\\p{L}".repeat(800))), "'a'").contains("MiB of memory"));
         assert_refused(&with(&nest("(", "a", ")", 1000)), "groups nest");
         assert_refused(&with(&"a".repeat(5000)), "longer than");
         assert_eq!(complaint(&schema(&with(&nest("(b|c", "a", ")+", 20))), "'b'"), "");
         let long = format!("'{}!'", "a".repeat(50_000));
         assert!(complaint(&schema(&with("^(a+)+$")), &long).contains("does not match"));
-        assert!(complaint(&schema(&with("a[ab]{1000}c")), &long).contains("too many steps"));
+        for pattern in ["a[ab]{1000}c", "(?=.*)x", "^((?=.*).)*$", r"^(a|a)+\\1$"] {
+            assert!(complaint(&schema(&with(pattern)), &long).contains("too many steps"), "{pattern}");
+        }
+        // A check that gives up must not count as a mismatch, which `not` and `patternProperties` would accept.
+        let (slow, text) = (r"^(a|aa|(?=a)a)+\\1$", format!("'{}!'", "a".repeat(60)));
+        assert!(complaint(&schema(&format!("{{'not':{}}}", with(slow))), &text).contains("too many steps"));
+        let for_names = schema(&format!("{{'patternProperties':{{'{slow}':false}}}}"));
+        assert!(complaint(&for_names, &format!("{{{text}:1}}")).contains("too many steps"));
     });
 }
 
@@ -67,13 +73,22 @@ fn the_deepest_schemas_and_payloads_fit_the_stack() {
         let link = "{'anyOf':[NEXT],'unevaluatedProperties':false}";
         let winding = schema(&chain(link, 40, "{'additionalProperties':{'$ref':'#'}}"));
         assert!(complaint(&winding, &deepest).contains("nested schemas"));
+        let again = "{'additionalProperties':{'$ref':'#'}}";
+        assert!(complaint(&schema(&chain("{'anyOf':[NEXT]}", 45, again)), &deepest).contains("nested schemas"));
+        assert_eq!(complaint(&schema(&chain(link, 10, again)), "{'a':{}}"), "");
+        assert_ne!(complaint(&schema(&chain(link, 15, "{'type':'null'}")), "{}"), "");
+        let descending = "{'anyOf':[{'anyOf':[{'properties':{'a':NEXT}}]}],'unevaluatedProperties':false}";
+        assert_ne!(complaint(&schema(&chain(descending, 200, "{}")), "{'b':1}"), "");
+        assert_eq!(complaint(&schema(&chain("{'items':NEXT}", 3000, "{'$ref':'#'}")), "[[]]"), "");
     });
 }
 
 #[test]
-fn validation_that_doubles_with_each_level_is_given_up() {
+fn validation_is_never_exponential_and_gives_up_when_it_is_quadratic() {
     let doubling = schema("{'allOf':[{'items':{'$ref':'#'}},{'items':{'$ref':'#'}}]}");
-    assert!(complaint(&doubling, &nest("[", "", "]", 60)).contains("too many steps"));
+    assert_eq!(complaint(&doubling, &nest("[", "", "]", 60)), "");
+    let wide = schema(&format!("{{'allOf':[{}true]}}", "{'items':{'minimum':0}},".repeat(200)));
+    assert!(complaint(&wide, &format!("[{}0]", "0,".repeat(5000))).contains("too many steps"));
 }
 
 #[test]

@@ -85,8 +85,27 @@ fn a_dynamic_reference_leads_to_the_outermost_anchor() {
         let narrow = format!("{{{draft},{anchor},'$ref':'tree','maxItems':1}}");
         let parsed = parse_with(&narrow, &[("tree", &tree)]).unwrap();
         assert_eq!(complaint(&parsed, "[[1,2]]"), "the field [0] breaks maxItems 1 with 2");
-        let error = parse_with("{'$ref':'narrow'}", &[("tree", &tree), ("narrow", &narrow)]).err().unwrap();
-        assert!(error.contains("several possible targets"), "{error}");
+        let both = "{'properties':{'a':{'$ref':'tree'},'b':{'$ref':'narrow'}}}";
+        let parsed = parse_with(both, &[("tree", &tree), ("narrow", &narrow)]).unwrap();
+        assert_eq!(complaint(&parsed, "{'a':[[1,2]],'b':[[1,2]]}"), "the field b[0] breaks maxItems 1 with 2");
+    }
+}
+
+#[test]
+fn the_metaschemas_of_the_drafts_are_built_in() {
+    for url in [
+        "http://json-schema.org/draft-04/schema#",
+        "https://json-schema.org/draft-06/schema",
+        "http://json-schema.org/draft-07/schema#",
+        "https://json-schema.org/draft/2019-09/schema",
+        "http://json-schema.org/draft/2020-12/schema",
+    ] {
+        let parsed = schema(&format!("{{'items':{{'$ref':'{url}'}}}}"));
+        assert_eq!(complaint(&parsed, "[{'not':{'maxLength':1}}]"), "", "{url}");
+        assert_eq!(
+            complaint(&parsed, "[{'not':{'maxLength':-1}}]"),
+            "the field [0].not.maxLength breaks minimum 0 with -1"
+        );
     }
 }
 

@@ -17,7 +17,7 @@ fn a_complaint_names_the_field() {
         ("{'maximum':9007199254740992}", "9007199254740992", "9007199254740993", "breaks maximum"),
         ("{V4,'maximum':5,'exclusiveMaximum':true}", "4.9", "5", "breaks exclusiveMaximum 5"),
         ("{'enum':[10,'a']}", "1e1", "'b'", "none of the values"),
-        ("{'uniqueItems':true}", "[1,'1']", "[{'a':1},{'a':1.0}]", "the field [1] repeats an item"),
+        ("{'uniqueItems':true}", "[1,'1']", "[{'a':1},{'a':1.0}]", "the value repeats an item"),
         ("{'oneOf':[{'minimum':1},{'maximum':5}]}", "0", "3", "several branches"),
         ("{'propertyNames':{'maxLength':1}}", "{'a':1}", "{'ab':1}", "the field ab has a name that"),
         ("{V6,'contains':{'const':1}}", "[2,1]", "[2]", "too few items"),
@@ -53,16 +53,36 @@ fn patterns_mean_what_they_mean_in_javascript() {
         (r"^\p{Lu}[^\s]\S.$", "Äbcd", "Äb d"),
         (r"^[\p{Alnum}_]\P{XDigit}$", "1g", "1f"),
         (r"^[^]\cJ|[]", "\n\n", "ab"),
+        (r"^[\p{L}\p{N} ]{1,255}$", "Anna", &"ä".repeat(256)),
+        (r"^\p{Lu}[\p{L} ]{0,4000}\.$", &format!("Ä{}.", "ö".repeat(4000)), "Ä1."),
+        (r"^(\p{L}{1,30} ?){1,10}\b", "Änne Meier", "1"),
+        ("^.{0,5000}$", &"word ".repeat(1000), &"x".repeat(5001)),
+        ("^(?!test-).+$", "live-1", "test-1"),
+        ("^((?!test).)*$", &"live ".repeat(200), "a test"),
+        (r"^(?=.*\d)(?=.*[A-Z]).{8,}(?<!\s)$", "Password1", "Password1 "),
+        (r"^(a|b)\1(?<n>.)\k<n>$", "bbxx", "bbxy"),
+        ("(?i)^a(?s:.).$", "A\nb", "A\n\n"),
+        (r"^\Qa.b\E+\h\d++$", "a.bb 12", "axb 12"),
+        (r"^[^\uD800-\uDFFF][\u0020-\uDBFF]$", "ab", "a\n"),
     ] {
         let parsed = schema(&format!("{{'pattern':{}}}", quote(pattern)));
         assert_eq!(complaint(&parsed, &quote(matching)), "", "{pattern}");
         assert!(complaint(&parsed, &quote(other)).contains("does not match the pattern"), "{pattern}");
+        if matching.len() < 100 {
+            let parsed = schema(&format!("{{'patternProperties':{{{}:false}}}}", quote(pattern)));
+            assert!(complaint(&parsed, &format!("{{{}:1}}", quote(matching))).contains("is not allowed"), "{pattern}");
+            assert_eq!(complaint(&parsed, &format!("{{{}:1}}", quote(other))), "", "{pattern}");
+        }
     }
-    for pattern in ["^(?!a)", r"(a)\1", "(?i)a"] {
-        let parsed = schema(&format!("{{'not':{{'type':'string','pattern':{}}}}}", quote(pattern)));
-        assert_eq!(complaint(&parsed, "1"), "");
-        assert!(complaint(&parsed, "'b'").contains("cannot be checked"), "{pattern}");
-    }
+}
+
+#[test]
+fn formats_are_checked_only_on_request() {
+    let parsed = schema("{V4,'properties':{'day':{'anyOf':[{'type':'null'},{'format':'date'}]},'n':{'format':'own'}}}");
+    let check = |payload, formats| parsed.check(expand(payload).as_bytes(), formats).map_err(|error| error.0);
+    assert_eq!(check("{'day':'2026-02-30'}", false), Ok(()));
+    assert_eq!(check("{'day':'2026-02-28','n':'x'}", true), Ok(()));
+    assert_eq!(check("{'day':'2026-02-30'}", true).unwrap_err(), "the field day does not have the format date");
 }
 
 #[test]

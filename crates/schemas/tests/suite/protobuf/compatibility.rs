@@ -95,8 +95,8 @@ fn oneofs() {
             ("oneof renamed { A a = 1; }", both, "", removed),
             ("A a = 1; B b = 2;", both, "MULTIPLE_FIELDS_MOVED_TO_ONEOF M.o", ""),
             ("optional A a = 1; optional B b = 2;", both, "MULTIPLE_FIELDS_MOVED_TO_ONEOF M.o", ""),
-            ("oneof o { A a = 1; } B b = 2;", both, joined, removed),
-            ("oneof o { A a = 1; } oneof p { B b = 2; }", both, joined, removed),
+            ("oneof o { A a = 1; } B b = 2;", both, joined, ""),
+            ("oneof o { A a = 1; } oneof p { B b = 2; }", both, joined, ""),
         ],
     );
 }

@@ -166,3 +166,19 @@ enum Kind {
   SOME = 1;
 }
 "#;
+
+#[test]
+fn an_option_may_name_an_extension_relative_to_its_scope() {
+    let with = |name: &str| {
+        parse(&format!(
+            r#"package a.shop; import "google/protobuf/descriptor.proto";
+            message Note {{ extensions 10 to 20; }} extend Note {{ optional string team = 10; }}
+            extend google.protobuf.MessageOptions {{ optional Note note = 50001; }}
+            message Order {{ option (note) = {{ [{name}]: "[team]:" }}; }}"#
+        ))
+    };
+    for name in ["team", "shop.team", "a.shop.team"] {
+        assert!(with(name).canonical_text().contains(r#"[a.shop.team]: "[team]:""#), "{name}");
+    }
+    assert_fixpoint(&with("team"));
+}

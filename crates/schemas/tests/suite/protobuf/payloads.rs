@@ -153,6 +153,6 @@ fn depth_is_limited() {
 #[test]
 fn json_is_limited_in_size() {
     let schema = parse(&proto3(&format!("message A {{ repeated E e = 1; }} enum E {{ {} = 0; }}", "X".repeat(500))));
-    let why = "A.e: the value takes more than 67108864 bytes as JSON";
+    let why = "A.e: the value takes more than 16777216 bytes as JSON";
     assert_eq!(schema.decode(&[vec![0], delimited(1, &vec![0; 140_000])].concat()).unwrap_err().0, why);
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use raftsman_schemas::registry::{MAX_BODY_BYTES, Request, Subject};
+use raftsman_schemas::registry::{MAX_BODY_BYTES, Request, SchemaHandle, Subject};
 use serde_json::json;
 
 use super::rig::Rig;
@@ -55,7 +55,7 @@ fn references_that_are_deep_many_or_circular_end() {
 fn the_cache_forgets_schemas_that_are_not_used() {
     let mut rig = Rig::new();
     // An import counts for each schema that has it. This one is large, but fails at once.
-    write_version(&mut rig, 1, &format!("]{}", " ".repeat(1 << 19)), 0..0);
+    write_version(&mut rig, 1, &format!("]{}", " ".repeat(1 << 22)), 0..0);
     for number in 2..=50 {
         write_version(&mut rig, number, &format!("{number}"), 1..2);
     }
@@ -63,9 +63,12 @@ fn the_cache_forgets_schemas_that_are_not_used() {
     write_version(&mut rig, 52, "\"long\"", 0..0);
     let parse = |number| rig.registry.parse(rig.registry.version(&Subject::new("s"), number).unwrap());
     let (unused, used) = (parse(51).unwrap(), parse(52).unwrap());
+    let handle = SchemaHandle::new(&rig.registry, rig.registry.version(&Subject::new("s"), 51).unwrap(), &unused);
     for number in 2..=50 {
         assert!(parse(number).is_err());
         assert!(Arc::ptr_eq(&used, &parse(52).unwrap()));
     }
     assert_eq!(Arc::strong_count(&unused), 1);
+    drop(unused);
+    assert_eq!(handle.schema().unwrap().canonical_text(), "\"int\"");
 }

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod api;
+mod confluent;
 mod limits;
 mod random;
 mod records;

@@ -272,7 +272,7 @@ fn avro_with_an_invalid_default_is_found_compared_and_decoded() {
     for (kind, answer) in [("int", r#"=> {"id":1}"#), ("string", "=! 409"), ("long", r#"=> {"id":2}"#)] {
         rig.run(&format!(r#"POST /subjects/s/versions {{"schema":{}}} {answer}"#, text(kind)));
     }
-    let schema = rig.registry.parsed(SchemaId::Id(1), &Subject::new("s")).unwrap().unwrap();
+    let schema = rig.registry.parse(rig.registry.find(SchemaId::Id(1), &Subject::new("s"), |_| true).unwrap()).unwrap();
     assert_eq!(schema.decode(&[6]).unwrap(), r#"{"n":3}"#);
     assert!(schema.encode("{}").is_err());
 }

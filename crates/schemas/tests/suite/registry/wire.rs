@@ -83,11 +83,12 @@ fn the_guid_covers_references_metadata_and_rules() {
 #[test]
 fn a_schema_is_parsed_once_and_again_when_an_import_changes() {
     let mut rig = Rig::after("POST /subjects/r/versions $A\nPOST /subjects/outer/versions {\"schema\":$OUTER,@R:r:1}");
-    let parsed = |rig: &Rig| rig.registry.parsed(SchemaId::Id(2), &Subject::default()).unwrap();
+    let parsed =
+        |rig: &Rig| rig.registry.parse(rig.registry.find(SchemaId::Id(2), &Subject::default(), |_| true).unwrap());
     let first = parsed(&rig).unwrap();
     assert_eq!(first.decode(&[2]).unwrap(), r#"{"r":{"a":1}}"#);
     assert!(Arc::ptr_eq(&first, &parsed(&rig.clone()).unwrap()));
-    assert!(rig.registry.parsed(SchemaId::Id(3), &Subject::default()).is_none());
+    assert!(rig.registry.find(SchemaId::Id(3), &Subject::default(), |_| true).is_none());
 
     let key = r#"{"keytype":"SCHEMA","subject":"r","version":1,"magic":1}"#;
     rig.write(key, "-");

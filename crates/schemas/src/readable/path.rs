@@ -1,0 +1,127 @@
+//! Paths such as `after.items[0].sku`. They select slices of JSON text, so that numbers keep their
+//! digits and no tree is built.
+
+use std::borrow::Cow;
+
+use serde::de::IgnoredAny;
+
+use super::syntax::Tokens;
+
+const MAX_STEPS: usize = 32;
+const MAX_COLUMNS: usize = 32;
+
+/// The part of a record in which a path starts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Root {
+    Key,
+    Value,
+    Headers,
+}
+
+#[derive(Debug, Clone)]
+pub struct FieldPath {
+    /// As it was typed.
+    pub text: String,
+    pub root: Root,
+    steps: Vec<Step>,
+}
+
+#[derive(Debug, Clone)]
+enum Step {
+    /// In an array, this field of every item.
+    Field(String),
+    Item(usize),
+}
+
+impl FieldPath {
+    /// Parses paths that are separated by commas.
+    pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
+        let (mut tokens, mut paths) = (Tokens(text), Vec::new());
+        while !tokens.is_empty() {
+            if paths.len() == MAX_COLUMNS {
+                return Err(format!("choose at most {MAX_COLUMNS} fields"));
+            }
+            paths.push(Self::parse(&mut tokens)?);
+            if !tokens.accept(",") && !tokens.is_empty() {
+                return Err(tokens.expected("a comma"));
+            }
+        }
+        Ok(paths)
+    }
+
+    pub(super) fn parse(tokens: &mut Tokens<'_>) -> Result<Self, String> {
+        let start = tokens.0;
+        let name = |tokens: &mut Tokens<'_>, ends: &str| {
+            let name = tokens.quoted()?.or_else(|| tokens.word(ends).map(str::to_owned));
+            name.map(Step::Field).ok_or_else(|| tokens.expected("a field name"))
+        };
+        let (root, mut steps) = match tokens.word(".[]") {
+            Some("$key") => (Root::Key, Vec::new()),
+            Some("$value" | "$") => (Root::Value, Vec::new()),
+            // Dots are common in header names.
+            Some("$headers") if tokens.accept(".") => (Root::Headers, vec![name(tokens, "[]")?]),
+            Some("$headers") => (Root::Headers, Vec::new()),
+            _ => {
+                tokens.0 = start;
+                tokens.accept(".");
+                (Root::Value, vec![name(tokens, ".[]")?])
+            }
+        };
+        while steps.len() <= MAX_STEPS {
+            if tokens.accept(".") {
+                steps.push(name(tokens, ".[]")?);
+            } else if tokens.accept("[") {
+                let step = tokens.quoted()?.map(Step::Field).or_else(|| tokens.word("]")?.parse().ok().map(Step::Item));
+                steps.push(step.filter(|_| tokens.accept("]")).ok_or_else(|| tokens.expected("an index such as [0]"))?);
+            } else {
+                return Ok(Self { text: start[..start.len() - tokens.0.len()].trim().to_owned(), root, steps });
+            }
+        }
+        Err(format!("a path has at most {MAX_STEPS} steps"))
+    }
+
+    /// Calls `visit` with the JSON of each value at this path.
+    pub fn select(&self, json: &str, visit: &mut dyn FnMut(&str)) {
+        select(&self.steps, json.trim(), visit);
+    }
+}
+
+fn select(steps: &[Step], json: &str, visit: &mut dyn FnMut(&str)) {
+    match steps {
+        [] => visit(json),
+        [Step::Item(index), rest @ ..] => {
+            if let Some(item) = children(json, '[').nth(*index) {
+                select(rest, item, visit);
+            }
+        }
+        [Step::Field(wanted), rest @ ..] => {
+            for object in children(json, '[').chain([json]) {
+                let mut members = children(object, '{');
+                while let (Some(name), Some(value)) = (members.next(), members.next()) {
+                    if string(name).is_some_and(|name| name == *wanted) {
+                        select(rest, value, visit);
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The items of an array, or the names and values of an object in turn.
+pub(super) fn children(json: &str, open: char) -> impl Iterator<Item = &str> {
+    let mut rest = json.strip_prefix(open);
+    std::iter::from_fn(move || {
+        let text = rest.take()?.trim_ascii_start();
+        let mut values = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
+        values.next()?.ok()?;
+        let (child, after) = text.split_at(values.byte_offset());
+        rest = after.trim_ascii_start().strip_prefix([',', ':']);
+        Some(child)
+    })
+}
+
+/// The text of a JSON string.
+pub(super) fn string(json: &str) -> Option<Cow<'_, str>> {
+    let text = json.strip_prefix('"')?.strip_suffix('"')?;
+    if text.contains('\\') { serde_json::from_str(json).ok().map(Cow::Owned) } else { Some(Cow::Borrowed(text)) }
+}

@@ -1,0 +1,202 @@
+//! Tables write `'` for `"`.
+
+#![allow(clippy::unwrap_used)]
+
+use raftsman_schemas::readable::{FieldFilter, FieldPath, Primitive, connect};
+use raftsman_schemas::{Format, Schema};
+
+const MONEY: &str = "{'type':'bytes','logicalType':'decimal','precision':6,'scale':2}";
+const FIXED: &str = "{'type':'fixed','name':'F','size':3,'logicalType':'decimal','scale':2}";
+const VARIABLE: &str = "{'type':'record','name':'io.debezium.data.VariableScaleDecimal',
+    'fields':[{'name':'scale','type':'int'},{'name':'value','type':'bytes'}]}";
+const UUID: &str = "'61616161-6161-6161-6161-616161616162'";
+
+fn json(text: &str) -> String {
+    text.replace('\'', "\"")
+}
+
+fn avro(text: &str) -> Schema {
+    Schema::parse(Format::Avro, &json(text), &[]).unwrap()
+}
+
+fn logical(kind: &str, name: &str) -> String {
+    format!("{{'type':'{kind}','{}':'{name}'}}", if name.contains('.') { "connect.name" } else { "logicalType" })
+}
+
+#[test]
+fn avro_values_are_shown_and_written_as_what_they_mean() {
+    let connect =
+        "{'type':'bytes','connect.name':'org.apache.kafka.connect.data.Decimal','connect.parameters':{'scale':'-2'}}";
+    let like_its_tag = "['null',{'type':'record','name':'a','fields':[{'name':'a','type':['null','a']}]}]";
+    for (schema, standard, readable) in [
+        (MONEY, r"'\u0004â'", "12.50"),
+        (MONEY, r"'\u0000'", "0.00"),
+        (MONEY, r"'\u0000\u0080'", "1.28"),
+        (FIXED, "'ÿÿû'", "-0.05"),
+        (connect, "'A'", "65e2"),
+        (VARIABLE, r"{'scale':3,'value':'\u0004â'}", "1.250"),
+        (&logical("bytes", "big-decimal"), r"'\u0002A\u0002'", "6.5"),
+        (
+            &logical("bytes", "decimal"),
+            &format!(r"'\u0001{}'", r"\u0000".repeat(16)),
+            "340282366920938463463374607431768211456",
+        ),
+        (&logical("int", "date"), "19844", "'2024-05-01'"),
+        (&logical("int", "io.debezium.time.Date"), "-1", "'1969-12-31'"),
+        (&logical("int", "time-millis"), "3600001", "'01:00:00.001'"),
+        (&logical("long", "io.debezium.time.MicroTime"), "-1", "-1"),
+        (&logical("long", "timestamp-millis"), "-1", "'1969-12-31T23:59:59.999Z'"),
+        (&logical("long", "timestamp-micros"), "9223372036854775807", "9223372036854775807"),
+        (&logical("long", "io.debezium.time.NanoTimestamp"), "1714521600000000001", "'2024-05-01T00:00:00.000000001'"),
+        (&logical("string", "date"), "'soon'", "'soon'"),
+        (&logical("string", "uuid"), UUID, UUID),
+        ("{'type':'fixed','name':'U','size':16,'logicalType':'uuid'}", "'aaaaaaaaaaaaaaab'", UUID),
+        (&format!("['null',{MONEY}]"), r"{'bytes':'\u0004â'}", "12.50"),
+        ("['long','null']", "{'long':9007199254740993}", "9007199254740993"),
+        ("['null','int','long']", "{'long':1}", "{'long':1}"),
+        (like_its_tag, "{'a':{'a':{'a':{'a':null}}}}", "{'a':{'a':null}}"),
+    ] {
+        let schema = avro(schema);
+        let payload = schema.encode(&json(standard)).unwrap();
+        assert_eq!(schema.decode(&payload).unwrap(), json(standard));
+        assert_eq!(schema.decode_readable(&payload).unwrap(), json(readable));
+        assert_eq!(schema.encode_readable(&json(readable)).unwrap(), payload, "{readable}");
+    }
+}
+
+#[test]
+fn typed_values_are_stored_exactly_or_rejected() {
+    let (optional, timestamp) = (format!("['null',{MONEY}]"), logical("long", "timestamp-millis"));
+    let with_default = format!("{{'type':'record','name':'R','fields':[{{'name':'a','type':{MONEY},'default':'1'}}]}}");
+    for (schema, typed, outcome) in [
+        (MONEY, "'12.50'", Ok("12.50")),
+        (MONEY, "1.25000e1", Ok("12.50")),
+        (MONEY, "'-.5'", Ok("-0.50")),
+        (&optional, "{'bytes':'12.5'}", Ok("12.50")),
+        (&with_default, "{}", Ok("{'a':0.49}")),
+        (&optional, "'12,50'", Err("such as 12.50")),
+        (MONEY, "''", Err("such as 12.50")),
+        (MONEY, "12.505", Err("more than 2 decimal places")),
+        (MONEY, "10000", Err("too large for 6 digits")),
+        (FIXED, "'1e2000000000'", Err("too large")),
+        (FIXED, "83886.08", Err("3 bytes")),
+        (&timestamp, "'2024-05-01 14:30+02'", Ok("'2024-05-01T12:30:00Z'")),
+        (&timestamp, "'2024-05-01T14:30:00-05:30'", Ok("'2024-05-01T20:00:00Z'")),
+        (&timestamp, "1000", Ok("'1970-01-01T00:00:01Z'")),
+        (&timestamp, "'2024-05-01T14:30:00'", Err("with a time zone")),
+        (&timestamp, "'2024-05-01T14:30:00.0001Z'", Err("more precise")),
+        (&logical("long", "local-timestamp-millis"), "'2024-05-01T14:30+02:00'", Err("without a time zone")),
+        (&logical("long", "timestamp-nanos"), "'9999-01-01T00:00Z'", Err("range")),
+        (&logical("int", "date"), "'2023-02-29'", Err("a date such as")),
+        (&logical("int", "date"), "'01-05-24'", Err("a date such as")),
+        (&logical("string", "uuid"), "'7'", Err("a UUID")),
+    ] {
+        let schema = avro(schema);
+        let stored = schema.encode_readable(&json(typed));
+        match outcome {
+            Ok(shown) => assert_eq!(schema.decode_readable(&stored.unwrap()).unwrap(), json(shown)),
+            Err(reason) => assert!(stored.unwrap_err().to_string().contains(reason), "{typed}"),
+        }
+    }
+}
+
+#[test]
+fn protobuf_decimals_and_dates_are_strings() {
+    let text = "syntax = 'proto3'; import 'confluent/type/decimal.proto'; import 'google/type/date.proto';
+        import 'google/type/timeofday.proto';
+        message M { confluent.type.Decimal a = 1; google.type.Date b = 2; google.type.TimeOfDay c = 3; int32 n = 4; }";
+    let schema = Schema::parse(Format::Protobuf, &json(text), &[]).unwrap();
+    let readable = json("{'a':'12.50','b':'2024-05-01','c':'14:00:00','n':0}");
+    let payload = schema.encode_readable(&readable).unwrap();
+    let standard =
+        "{'a':{'value':'BOI=','precision':4,'scale':2},'b':{'year':2024,'month':5,'day':1},'c':{'hours':14}}";
+    assert_eq!(schema.decode(&payload).unwrap(), json(standard));
+    assert_eq!(schema.decode_readable(&payload).unwrap(), readable);
+}
+
+#[test]
+fn connect_json_is_read_and_written_by_its_own_schema() {
+    let schema = "{'type':'struct','fields':[\
+        {'field':'a','type':'bytes','name':'org.apache.kafka.connect.data.Decimal','parameters':{'scale':'2'}},\
+        {'field':'b','type':'array','items':{'type':'int32','name':'io.debezium.time.Date'}},\
+        {'field':'c','type':'struct','name':'io.debezium.data.VariableScaleDecimal'}]}";
+    for decimal in ["'BOI='", "12.50"] {
+        let stored = json(&format!(
+            "{{'schema':{schema},'payload':{{'a':{decimal},'b':[1,null],'c':{{'scale':1,'value':'/w=='}}}}}}"
+        ));
+        let readable = json("{'a':12.50,'b':['1970-01-02',null],'c':-0.1}");
+        assert_eq!(connect::decode(stored.as_bytes()).unwrap(), readable);
+        assert_eq!(connect::encode(stored.as_bytes(), &readable).unwrap(), stored.as_bytes());
+        assert!(connect::encode(stored.as_bytes(), r#"{"a":0.001}"#).unwrap_err().starts_with("a: "));
+    }
+    for other in ["{'schema':'v1','payload':1}", "{'schema':{'type':'struct'},'payload':1,'id':2}", "{'schema'"] {
+        assert_eq!(connect::decode(json(other).as_bytes()), None);
+    }
+}
+
+#[test]
+fn binary_keys_are_guessed_and_text_is_not() {
+    for (bytes, shown) in [
+        (&(-7i32).to_be_bytes()[..], "-7"),
+        (&9_007_199_254_740_993i64.to_be_bytes(), "9007199254740993"),
+        (&(-12.5f64).to_be_bytes(), "-12.5"),
+        (&0x4000_8000_0000_0000_0001u128.to_be_bytes(), "'00000000-0000-4000-8000-000000000001'"),
+    ] {
+        let format = Primitive::guess(bytes).unwrap();
+        assert_eq!(format.decode(bytes).unwrap(), json(shown));
+        assert_eq!(format.encode(&json(shown)).unwrap(), bytes);
+    }
+    for other in ["Oslo", "Tromsø\n", "windowed\0\0\0\0\0\0\0\0", ""] {
+        assert_eq!(Primitive::guess(other.as_bytes()), None);
+    }
+    assert!(Primitive::Integer.encode("2147483648").is_err() && Primitive::Double.encode("1e999").is_err());
+}
+
+#[test]
+fn filters_compare_fields_by_their_meaning() {
+    let record = json(
+        r"{ 'before': null, 'after' : {'city':'Troms\u00f8','total':100.50,'id':9007199254740993}, 'zip':'0150',
+        'at':'2024-05-01T12:00:00Z','items':[{'n':-1},{'n':-20}],'tags':['a','b'],'a.b c':true,'order':0 }",
+    );
+    let matches = |text| FieldFilter::parse(text).unwrap().matches(&|path, visit| path.select(&record, visit));
+    for (holds, fails) in [
+        (r#"after.city = "Tromsø""#, "after.city = Troms"),
+        ("after.city==“Tromsø”", "city = 'Tromsø'"),
+        ("after.city contains SØ", "after.city > 1"),
+        ("after.total > 99", "after.total > 100.5"),
+        ("$.after.total = '100.5'", "after.total != 1.005e2"),
+        ("after.id = 9007199254740993", "after.id = 9007199254740992"),
+        ("zip = 150", "zip = '150'"),
+        ("at = 2024-05-01T14:00+02:00", "at > 2024-05-01T12:00:00.001Z"),
+        ("at >= 2024-05-01", "at < '2024-05-01 12:00'"),
+        ("items.n < -3", "items[0].n < -3"),
+        ("tags = b", "tags != b"),
+        ("'a.b c' = TRUE", "$value['a.b c'] = false"),
+        ("before = null and before.id is null", "before IS NOT NULL"),
+        ("before != 1", "nothing != 1"),
+        ("order = 0 or order = 1 and zip = 1", "order = 1 || order = 0 && zip = 1"),
+    ] {
+        assert!(matches(holds), "{holds}");
+        assert!(!matches(fails), "{fails}");
+    }
+}
+
+#[test]
+fn a_mistyped_filter_is_explained() {
+    for (text, reason) in [
+        ("total", "expected =, "),
+        ("total >", "a value at the end"),
+        ("total > 12,50", "1234.50"),
+        ("city = New York", "in quotes"),
+        ("city = \"Oslo", "closing quote"),
+        ("a = 1 and", "a field name"),
+        ("a[x] = 1", "an index"),
+        ("(a = 1)", "parentheses"),
+        (&"a.".repeat(99), "32 steps"),
+        (&"a = 1 or ".repeat(99), "32 conditions"),
+    ] {
+        assert!(FieldFilter::parse(text).unwrap_err().contains(reason), "{text}");
+    }
+    let columns = FieldPath::parse_list(" a.b , 'c,d',$key,").unwrap();
+    assert_eq!(Vec::from_iter(columns.iter().map(|path| path.text.as_str())), ["a.b", "'c,d'", "$key"]);
+}
