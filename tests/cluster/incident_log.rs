@@ -22,7 +22,7 @@ fn the_logs_tell_the_story_of_a_killed_active_controller_in_few_lines() {
     };
     said(&[&format!("broker {victim} is fenced, because "), "New leader: ", "Smaller ISR: 30 partitions (orders-0"]);
     said(&[&format!("broker {victim} has restarted after an unclean shutdown")]);
-    said(&["preferred replicas take their leaderships back"]);
+    said(&["preferred leader election"]);
     let outputs: Vec<String> = cluster.nodes.iter().map(|node| node.output()).collect();
     let story: Vec<&str> =
         outputs.iter().zip(before).flat_map(|(output, before)| output.lines().skip(before)).collect();

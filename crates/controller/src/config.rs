@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::{Authorizer, MetadataImage};
+use raftsman_net::listener::ListeningSocket;
 use raftsman_net::{ListenerSecurity, NetworkThreads, Security};
 use raftsman_types::{BrokerId, DirectoryId};
 
@@ -15,6 +16,9 @@ pub struct ControllerConfig {
     pub voters: Vec<Voter>,
     /// Host and port of `controller.quorum.bootstrap.servers`, used if `voters` is empty.
     pub bootstrap_servers: Vec<(String, u16)>,
+    /// The controllers that form a dynamic quorum, from `kafka-storage format`. Empty if `voters` is
+    /// set, or if this node has joined a cluster before.
+    pub initial_controllers: Vec<Voter>,
     /// The host under which other controllers reach this one. This controller's entry in `voters`,
     /// if there is one, takes precedence.
     pub advertised_host: String,
@@ -66,8 +70,18 @@ pub struct KafkaClients {
     pub security: ListenerSecurity,
     /// Stopped with the controller.
     pub threads: Arc<NetworkThreads>,
-    /// Receives the metadata whenever the controller has applied something.
-    pub publish: Arc<dyn Fn(MetadataImage) + Send + Sync>,
+    /// Receives the metadata whenever the controller has applied something, and whether the
+    /// controller has caught up with the quorum.
+    pub publish: Arc<dyn Fn(MetadataImage, bool) + Send + Sync>,
+    pub secondary: Vec<SecondaryListener>,
+}
+
+/// Another listener of `controller.listener.names`. It shares the threads and limits of the first.
+#[derive(Clone)]
+pub struct SecondaryListener {
+    pub name: Arc<str>,
+    pub security: ListenerSecurity,
+    pub socket: Arc<ListeningSocket>,
 }
 
 /// Limits of the controllers' listener (`docs/limits.md`).

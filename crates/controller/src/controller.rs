@@ -238,6 +238,7 @@ impl RaftThread {
         tasks.spawn(boxed(quorum.clone().measure_distances(heartbeat)));
         tasks.spawn(boxed(quorum.clone().elect_after_lost_leadership()));
         tasks.spawn(boxed(quorum.clone().maintain_membership()));
+        tasks.spawn(boxed(quorum.clone().detect_other_clusters()));
         tasks.spawn(boxed(quorum.clone().log_while_leaderless()));
         tasks.spawn(boxed(quorum.clone().snapshot_by_size(self.config.raft.snapshot_after_bytes)));
         tasks.spawn(boxed(quorum.clone().become_member(self.config.cluster_id.clone())));
@@ -248,13 +249,13 @@ impl RaftThread {
         if let Some(clients) = &self.clients {
             tasks.spawn(boxed(publish_metadata(quorum.clone(), clients.clone())));
         }
-        if self.config.joins_as_voter {
+        if self.config.joins_as_voter || self.config.initial_controllers.len() > 1 {
             tasks.spawn(boxed(quorum.clone().ask_for_vote()));
         }
         let last_health = self.health.clone();
         tasks.spawn(boxed(publish_health(self.config, quorum.clone(), states, self.active, self.health)));
         tokio::select! {
-            served = serve_controller(listener, limiter, routes, self.clients.map(|clients| (clients.threads, clients.security))) => {
+            served = serve(listener, limiter, routes, self.clients) => {
                 let reason = served.err().map_or_else(String::new, |error| format!(": {error}"));
                 quorum.fail(format!("the controller's listener has ended{reason}"));
             }
@@ -269,6 +270,28 @@ impl RaftThread {
             health.failure = failure;
         });
         quorum.stop().await;
+    }
+}
+
+/// Serves all controller listeners until one of them ends.
+async fn serve(
+    first: Acceptor,
+    limiter: Arc<ControllerLimiter>,
+    routes: tonic::service::Routes,
+    clients: Option<KafkaClients>,
+) -> io::Result<()> {
+    let mut others = tokio::task::JoinSet::new();
+    if let Some(clients) = &clients {
+        for listener in &clients.secondary {
+            let acceptor = Acceptor::new(listener.name.clone(), listener.socket.try_clone()?)?;
+            let kafka = Some((clients.threads.clone(), listener.security.clone()));
+            others.spawn(serve_controller(acceptor, limiter.clone(), routes.clone(), kafka));
+        }
+    }
+    let kafka = clients.map(|clients| (clients.threads, clients.security));
+    tokio::select! {
+        served = serve_controller(first, limiter, routes, kafka) => served.map_err(io::Error::other),
+        Some(served) = others.join_next() => served?.map_err(io::Error::other),
     }
 }
 

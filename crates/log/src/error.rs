@@ -9,7 +9,7 @@ use rustix::io::Errno;
 /// An I/O error with the operation and the path that failed. Cheap to clone: an offline log returns
 /// the same error to every later call.
 #[derive(Debug, Clone, thiserror::Error)]
-#[error("cannot {operation} {}: {source}", path.display())]
+#[error("cannot {operation} {}: {source}{}", path.display(), setup_advice(source))]
 pub struct StorageError {
     /// The operation that failed, as an infinitive: "open", "sync".
     pub operation: &'static str,
@@ -64,6 +64,15 @@ impl StorageError {
 impl From<StorageError> for io::Error {
     fn from(error: StorageError) -> io::Error {
         io::Error::new(error.source.kind(), error)
+    }
+}
+
+/// Advice for errors that come from the node's setup and not from the disk.
+fn setup_advice(error: &io::Error) -> &'static str {
+    match Errno::from_io_error(error) {
+        Some(Errno::ACCESS) => "; the node's user must own the log directory and all files in it (chown -R)",
+        Some(Errno::MFILE) => "; raise the open file limit (ulimit -n)",
+        _ => "",
     }
 }
 

@@ -1,9 +1,13 @@
 //! Opens and locks a node's data directories. New ones are formatted; the others have a
 //! `meta.properties`, which must name this node and the same cluster.
 
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use raftsman_controller::METADATA_FOLDERS;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
 use raftsman_log::fs::{BoundedFs, RealFs};
 use raftsman_log::{LogError, OpenFiles};
@@ -69,6 +73,12 @@ pub enum DirectoriesError {
         one = one.display(), other = other.display()
     )]
     Copied { one: PathBuf, other: PathBuf, id: DirectoryId },
+    #[error(
+        "the metadata log is in {found}/{METADATA_DIRECTORY}, but this node is configured to keep it in {configured}: \
+         set metadata.log.dir={found}. Without that setting, the node uses the first of log.dirs",
+        found = found.display(), configured = configured.display()
+    )]
+    MetadataElsewhere { found: PathBuf, configured: PathBuf },
     #[error(transparent)]
     Link(#[from] LinkError),
 }
@@ -87,6 +97,7 @@ impl DirectoriesError {
             | DirectoriesError::WrongNode { .. }
             | DirectoriesError::TwoClusters { .. }
             | DirectoriesError::Copied { .. }
+            | DirectoriesError::MetadataElsewhere { .. }
             | DirectoriesError::Link(_) => false,
         }
     }
@@ -276,4 +287,29 @@ fn check_empty(path: &Path, any_partition: Option<&str>) -> Result<(), Directori
         Some(found) => Err(DirectoriesError::Unclaimed { path: path.to_owned(), found: found.to_owned() }),
         None => Ok(()),
     }
+}
+
+/// Rejects a metadata directory without a metadata log if a log directory has one, as after reordering
+/// `log.dirs`. That log is not used automatically, because it may be an outdated copy.
+pub(crate) fn check_metadata_location(log_dirs: &[PathBuf], configured: &Path) -> Result<(), DirectoriesError> {
+    let has_log = |path: &Path| path.join(METADATA_DIRECTORY).join(METADATA_FOLDERS[0]).try_exists().ok();
+    match log_dirs.iter().find(|path| has_log(path) == Some(true)) {
+        Some(found) if has_log(configured) == Some(false) => {
+            Err(DirectoriesError::MetadataElsewhere { found: found.clone(), configured: configured.to_owned() })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Atomically writes a file that `kafka-storage format` leaves for the first startup. Returns its path.
+pub(crate) fn write_format_file(directory: &Path, name: &str, mode: u32, lines: &[String]) -> io::Result<PathBuf> {
+    fs::create_dir_all(directory)?;
+    let path = directory.join(name);
+    let temporary = path.with_extension("tmp");
+    let mut file = File::options().write(true).create(true).truncate(true).mode(mode).open(&temporary)?;
+    lines.iter().try_for_each(|line| writeln!(file, "{line}"))?;
+    file.sync_all()?;
+    fs::rename(&temporary, &path)?;
+    File::open(directory)?.sync_all()?;
+    Ok(path)
 }

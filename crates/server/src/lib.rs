@@ -12,6 +12,7 @@ mod directories;
 #[cfg(test)]
 mod directories_tests;
 mod health_endpoint;
+mod initial_controllers;
 mod kafka_clients;
 mod links;
 pub mod logging;
@@ -32,6 +33,7 @@ mod wiring;
 
 pub use bind::BindError;
 pub use directories::DirectoriesError;
+pub use initial_controllers::store_initial_controllers;
 pub use panics::end_process_at_panics;
 pub use raftsman_broker::BoundListener;
 pub use raftsman_config::{ConfigError, ServerConfig, Warning};

@@ -22,6 +22,11 @@ const QUEUED_MAX_BYTES_MIN: usize = 64 << 20;
 /// The lowest number of segment files to keep open, even if the process may open only a few files.
 const OPEN_LOG_FILES_MIN: usize = 16;
 
+/// With a lower limit of open files, even a single node runs out of controller connections.
+const OPEN_FILES_MIN: usize = 100;
+/// With a lower limit of open files, a node warns at startup.
+const OPEN_FILES_LOW: usize = 1024;
+
 /// The resources that the process may use.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Machine {
@@ -58,6 +63,21 @@ pub(crate) fn raise_open_files() {
     {
         tracing::warn!("the limit of open files cannot be raised and stays at {:?}: {error}", limit.current);
     }
+}
+
+/// Warns of a low limit of open files, and rejects a limit with which the node cannot work.
+pub(crate) fn check_open_files() -> Result<(), ConfigError> {
+    let limit = Machine::detect().open_files;
+    let remedy = format!("raise it to at least {OPEN_FILES_LOW} (ulimit -n, or LimitNOFILE with systemd)");
+    if limit < OPEN_FILES_MIN {
+        return Err(ConfigError::Contradiction(format!(
+            "the limit of {limit} open files is too low to start: {remedy}"
+        )));
+    }
+    if limit < OPEN_FILES_LOW {
+        tracing::warn!("the limit of {limit} open files may make this node reject clients and other nodes: {remedy}");
+    }
+    Ok(())
 }
 
 /// The settings of listeners and connections.

@@ -9,8 +9,8 @@ use raftsman_http::Status;
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind};
-use crate::directories::{Directories, DirectoriesError};
-use crate::network::raise_open_files;
+use crate::directories::{Directories, DirectoriesError, check_metadata_location};
+use crate::network::{check_open_files, raise_open_files};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
 use crate::self_check::AdvertisedAddress;
@@ -63,6 +63,7 @@ impl Server {
     /// After an error nothing is left running.
     pub fn start(mut config: ServerConfig, bound: Option<Vec<BoundListener>>) -> Result<ServerHandle, StartError> {
         raise_open_files();
+        check_open_files()?;
         let remote = remote_config(&config)?;
         // Before the ports, so that a Kafka that still runs is named as the cause.
         let from_kafka = FromKafka::find(&config)?;
@@ -118,11 +119,14 @@ impl Server {
 fn prepare_directories(config: &ServerConfig) -> Result<Directories, DirectoriesError> {
     let log_dirs = if config.roles.broker { config.log_dirs.as_slice() } else { &[] };
     let metadata_log_dir = config.roles.controller.then_some(config.metadata_log_dir.as_path());
+    if let Some(configured) = metadata_log_dir {
+        check_metadata_location(&config.log_dirs, configured)?;
+    }
     Directories::prepare(log_dirs, metadata_log_dir, config.node_id, rand::random)
 }
 
 fn bind_all(config: &ServerConfig) -> Result<Vec<BoundListener>, BindError> {
-    let mut all: Vec<_> = config.listeners.broker.iter().chain(config.listeners.controller.as_ref()).collect();
+    let mut all: Vec<_> = config.listeners.broker.iter().chain(config.listeners.controllers()).collect();
     // Wildcards come last, so that they leave IPv6 to a listener that has the same port there.
     all.sort_by_key(|endpoint| endpoint.is_wildcard());
     all.into_iter()
@@ -154,9 +158,17 @@ fn start_controller(
         return Err(raftsman_broker::StartError::Listener(Arc::from(endpoint.name.as_str())).into());
     };
     let listener = sockets.remove(at).listener;
+    let is_secondary = |socket: &mut BoundListener| config.listeners.controllers().any(|it| *it.name == *socket.name);
+    let secondary = sockets.extract_if(.., is_secondary).collect();
     let controller = controller_config(config, security, directories)?;
-    let clients =
-        kafka_clients::start(config, security, directories.cluster_id(), &endpoint.name, listener.local_addr()?)?;
+    let clients = kafka_clients::start(
+        config,
+        security,
+        directories.cluster_id(),
+        &endpoint.name,
+        listener.local_addr()?,
+        secondary,
+    )?;
     let threads = clients.threads.clone();
     Ok(Some(Controller::start(controller, listener, Some(clients)).inspect_err(|_| threads.stop())?))
 }

@@ -1,8 +1,7 @@
 //! A new cluster's initial users, and the key of delegation tokens.
 
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -10,6 +9,8 @@ use raftsman_config::{ConfigError, ServerConfig, Settings};
 use raftsman_metadata::ScramUsers;
 use raftsman_sasl::{InitialUser, TokenKey};
 use raftsman_settings::node;
+
+use crate::directories::write_format_file;
 
 /// The file in `metadata.log.dir` with the users of `kafka-storage format --add-scram`.
 const INITIAL_USERS_FILE: &str = "first-users";
@@ -20,15 +21,8 @@ const INITIAL_USERS_FILE: &str = "first-users";
 /// # Errors
 /// The directory or the file cannot be written.
 pub fn store_initial_users(metadata_log_dir: &Path, users: &[InitialUser]) -> io::Result<PathBuf> {
-    fs::create_dir_all(metadata_log_dir)?;
-    let path = metadata_log_dir.join(INITIAL_USERS_FILE);
-    let temporary = path.with_extension("tmp");
-    let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-    users.iter().try_for_each(|user| writeln!(file, "{}", user.to_text()))?;
-    file.sync_all()?;
-    fs::rename(&temporary, &path)?;
-    File::open(metadata_log_dir)?.sync_all()?;
-    Ok(path)
+    let lines: Vec<String> = users.iter().map(InitialUser::to_text).collect();
+    write_format_file(metadata_log_dir, INITIAL_USERS_FILE, 0o600, &lines)
 }
 
 /// The users of that file, and those of `initial.scram.users`, which win.

@@ -19,6 +19,8 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 const WITHOUT_CONTROLLER: Duration = Duration::from_secs(2);
 /// How long a controlled shutdown waits for the commit of records that were acknowledged before it.
 const COMMIT_PATIENCE: Duration = Duration::from_secs(1);
+/// How long a broker without a log directory keeps running, so that a heartbeat reports the failure.
+const FAILURE_REPORT_TIME: Duration = Duration::from_secs(1);
 
 /// The state of a broker, for health checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -88,10 +90,23 @@ impl BrokerHandle {
     /// Waits until the broker has failed for good, and returns the reason.
     pub async fn wait_failed(&self) -> String {
         let mut statuses = self.state.broker_status.status_changes();
-        match statuses.wait_for(|status| status.failure.is_some()).await {
-            Ok(status) => status.failure.clone().unwrap_or_default(),
-            Err(_) => "the broker was stopped".to_owned(),
+        tokio::select! {
+            failed = statuses.wait_for(|status| status.failure.is_some()) => match failed {
+                Ok(status) => status.failure.clone().unwrap_or_default(),
+                Err(_) => "the broker was stopped".to_owned(),
+            },
+            failure = self.all_directories_failed() => failure,
         }
+    }
+
+    /// As in Kafka, a broker does not continue without any log directory (KIP-112).
+    async fn all_directories_failed(&self) -> String {
+        let mut changes = self.state.broker_status.offline_directory_changes();
+        let is_any_online = || self.state.replicas.directory_states().iter().any(|directory| !directory.is_offline);
+        // The sender is a part of `self.state`, so the channel stays open.
+        while is_any_online() && changes.changed().await.is_ok() {}
+        tokio::time::sleep(FAILURE_REPORT_TIME).await;
+        "shutting down, because all log directories have failed: the log lines above say why".to_owned()
     }
 
     pub fn health(&self) -> Health {

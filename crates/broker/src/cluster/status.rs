@@ -134,7 +134,7 @@ impl BrokerStatus {
         self.offline_directories.send_if_modified(|offline| offline.insert(directory));
     }
 
-    pub(super) fn offline_directory_changes(&self) -> watch::Receiver<BTreeSet<DirectoryId>> {
+    pub(crate) fn offline_directory_changes(&self) -> watch::Receiver<BTreeSet<DirectoryId>> {
         self.offline_directories.subscribe()
     }
 }

@@ -72,7 +72,7 @@ fn a_stopping_broker_hands_over_as_fast_as_the_others_take_over() {
     beat(&mut bench, 2, true);
     assert_eq!((led_by(&bench, 1), bench.log.is_active(BrokerId(2))), (PARTITIONS, false));
     let all = "4500 partitions (t-0, t-1, t-2 and 4497 more)";
-    let expected = format!("broker 2 was told to stop. New leader: {all}. Smaller ISR: {all}");
+    let expected = format!("broker 2 is in controlled shutdown. New leader: {all}. Smaller ISR: {all}");
     assert_eq!(lines(&mut bench), [(Severity::Info, expected)]);
 }
 
@@ -141,8 +141,7 @@ fn leaderships_return_as_fast_as_the_brokers_take_them() {
         }
     }
     assert_eq!(led, [0, 2000, 4000, PARTITIONS]);
-    let expected =
-        "preferred replicas take their leaderships back. New leader: 4500 partitions (t-0, t-1, t-2 and 4497 more)";
+    let expected = "preferred leader election. New leader: 4500 partitions (t-0, t-1, t-2 and 4497 more)";
     assert_eq!(lines(&mut bench), [(Severity::Info, expected.to_owned())]);
 }
 
@@ -214,12 +213,13 @@ fn the_log_says_why_a_broker_is_fenced_and_what_follows_once_it_is_committed() {
     bench.ask(Request::RegisterBroker(again));
     bench.commit_all();
     bench.unfence(2);
-    let fenced = "broker 2 is fenced, because its process has ended: it refuses connections. No leader: alone-0. \
+    let fenced = "broker 2 is fenced, because it is disconnected and its advertised address refuses connections. \
+                  No leader: alone-0. \
                   New leader: 5 partitions (t-0, t-1, t-2 and 2 more). Smaller ISR: 5 partitions (t-0, t-1, t-2 and 2 more)";
     let expected = [
         (Severity::Warning, fenced),
         (Severity::Info, "broker 2 has restarted after an unclean shutdown"),
-        (Severity::Info, "broker 2 is in service. Led again: alone-0"),
+        (Severity::Info, "broker 2 is unfenced. Led again: alone-0"),
     ];
     assert_eq!(lines(&mut bench), expected.map(|(severity, text)| (severity, text.to_owned())));
 }

@@ -102,8 +102,8 @@ fn cause(origin: &Origin, request: &Request, image: &MetadataImage, changes: &Ch
         Request::FenceStalled(broker) => {
             warning(format!("broker {} is fenced, because it reports a disk that does not respond", broker.broker))
         }
-        Request::UnfenceBroker(broker) => info(format!("broker {} is in service", broker.broker)),
-        Request::ControlledShutdown(broker) => info(format!("broker {} was told to stop", broker.broker)),
+        Request::UnfenceBroker(broker) => info(format!("broker {} is unfenced", broker.broker)),
+        Request::ControlledShutdown(broker) => info(format!("broker {} is in controlled shutdown", broker.broker)),
         Request::RegisterBroker(request) => restart(request, image),
         Request::DirectoriesOffline { broker, .. } => {
             warning(format!("a log directory of broker {} has failed", broker.broker))
@@ -116,7 +116,7 @@ fn cause(origin: &Origin, request: &Request, image: &MetadataImage, changes: &Ch
         Request::ReportRemovals(report) => {
             warning(format!("broker {} no longer has the files of an undeleted topic", report.sender.broker))
         }
-        _ => info("preferred replicas take their leaderships back".to_owned()),
+        _ => info("preferred leader election".to_owned()),
     }
 }
 
@@ -125,7 +125,7 @@ fn reason(expiry: Expiry) -> String {
         Expiry::Silent(time) => {
             format!("it has sent no heartbeat for {} ms: it hangs or is unreachable", time.as_millis())
         }
-        Expiry::Refused => "its process has ended: it refuses connections".to_owned(),
+        Expiry::Refused => "it is disconnected and its advertised address refuses connections".to_owned(),
         Expiry::Unanswered => "its host is down or unreachable: connection attempts time out".to_owned(),
     }
 }
@@ -137,7 +137,7 @@ fn restart(request: &RegisterBroker, image: &MetadataImage) -> Option<(Severity,
         && before.directories.iter().any(|directory| !request.directories.contains(directory));
     let lacking = request.damaged.len() + request.missing.len();
     Some(if has_new_disk {
-        (Severity::Warning, format!("broker {id} has restarted without a log directory that it had"))
+        (Severity::Warning, format!("broker {id} has restarted with a missing or replaced log directory"))
     } else if lacking > 0 {
         (Severity::Warning, format!("broker {id} has restarted, and {lacking} of its replicas are corrupt or missing"))
     } else if request.clean_shutdown_epoch == before.broker_epoch {

@@ -60,6 +60,9 @@ struct Session {
     /// Whether the session was reported as expired. It is reported again only after another
     /// heartbeat.
     has_expired: bool,
+    /// When its inter-broker address refused a probe, unless a later probe was accepted.
+    refused_at: Option<MonotonicTime>,
+    has_logged_refusal: bool,
     wants_shutdown: bool,
     /// While the broker stops: the first version in which it leads nothing, and when that was seen.
     leads_nothing_at: Option<(u64, MonotonicTime)>,
@@ -295,6 +298,7 @@ impl Sessions {
         session.has_expired = false;
         session.wants_shutdown = heartbeat.wants_shutdown;
         session.metadata_version = heartbeat.metadata_version;
+        session.log_refused_address(&broker, self.timeout);
         if session.offline_directories != heartbeat.offline_directories {
             session.offline_directories.clone_from(&heartbeat.offline_directories);
             effects.push(SessionEffect::DirectoriesOffline(reference, heartbeat.offline_directories.clone()));
@@ -390,7 +394,11 @@ impl Sessions {
         let Some(session) = self.by_broker.get_mut(&broker.id) else { return };
         let was_heard_since = session.stream.is_some() && session.last_heard > probe.started;
         let is_other = session.reference != probe.reference || reference_of(broker) != probe.reference;
-        if result == ProbeResult::Answered || is_other || was_heard_since || session.has_expired {
+        let is_refused = result == ProbeResult::Refused && !is_other;
+        session.refused_at = is_refused.then(|| session.refused_at.unwrap_or(now));
+        // A process that exits also closes its stream, which starts another probe.
+        let may_be_running = was_heard_since || is_refused && session.stream.is_some();
+        if result == ProbeResult::Answered || is_other || may_be_running || session.has_expired {
             return;
         }
         let is_fresh = now.since(session.last_heard) < 3 * HEARTBEAT_INTERVAL;
@@ -418,9 +426,23 @@ impl Session {
             unfenced_from: None,
             offline_directories: Vec::new(),
             has_expired: false,
+            refused_at: None,
+            has_logged_refusal: false,
             wants_shutdown: false,
             leads_nothing_at: None,
         }
+    }
+
+    /// Warns once if heartbeats still arrive `timeout` after the broker's address refused a probe.
+    fn log_refused_address(&mut self, broker: &BrokerRegistration, timeout: Duration) {
+        let is_running = self.refused_at.is_some_and(|at| self.last_heard >= at + timeout) && !self.wants_shutdown;
+        let Some(listener) = broker.inter_broker().filter(|_| is_running && !self.has_logged_refusal) else { return };
+        self.has_logged_refusal = true;
+        let (id, host, port) = (broker.id, &listener.host, listener.port);
+        tracing::warn!(
+            "broker {id} is running, but connecting to its inter-broker address {host}:{port} failed. Followers need \
+             that address to replicate: check advertised.listeners of broker {id}, DNS and firewalls"
+        );
     }
 
     /// Notes when the broker last had all metadata. If it has now what was committed at its last

@@ -206,8 +206,10 @@ fn a_peers_report_only_starts_a_probe() {
     let probe = only_probe(&bench.probed(250, probe, ProbeResult::Unanswered));
     bench.hear(260, 7, reference(1, 10));
     assert_eq!(bench.probed(350, probe, ProbeResult::Unanswered), []);
-    // It went silent, and a dial is refused.
+    // A refused probe alone may be due to a wrong advertised port.
     let probe = only_probe(&bench.step(400, report));
+    assert_eq!(bench.probed(400, probe, ProbeResult::Refused), []);
+    let probe = only_probe(&bench.broken(400, 7));
     assert_eq!(
         bench.probed(401, probe, ProbeResult::Refused),
         [SessionEffect::Expire(reference(1, 10), Expiry::Refused)]

@@ -62,6 +62,7 @@ impl RaftService {
                 .and_then(|id| metrics.membership_config.membership().get_node(&id).map(|node| member_to_pb(id, node)))
         };
         let pristine = quorum.is_pristine().map_err(|e| Status::unavailable(e.to_string()))?;
+        let listed = if pristine { quorum.address_book.initial_voters().clone() } else { quorum.address_book.listed() };
         Ok(pb::Member {
             raft_id: quorum.identity.raft_id(),
             node: Some(node_to_pb(quorum.address_book.own())),
@@ -70,7 +71,7 @@ impl RaftService {
             promised_to: binding.and_then(|b| b.promised_to),
             leader,
             lost_log: pristine && quorum.address_book.earlier_life().is_some(),
-            listed_voters: quorum.address_book.listed().into_keys().map(|id| id.0).collect(),
+            listed_voters: listed.into_keys().map(|id| id.0).collect(),
             features: features_to_pb(&features::supported()),
             first_users: match quorum.feed.image().cluster_id {
                 None => raftsman_rpc::users_to_pb(&quorum.initial_users),

@@ -279,9 +279,12 @@ impl controller_server::Controller for ControllerService {
         _request: Request<pb::DescribeQuorumRequest>,
     ) -> Result<Response<pb::DescribeQuorumReply>, Status> {
         let state = self.quorum.state();
+        // As in Kafka, a listed controller that has not joined is shown as a voter that has never fetched.
+        let absent = self.quorum.absent_voters(&state);
         let members = state
             .members
             .iter()
+            .filter(|member| !absent.contains_key(&member.node.node_id))
             .map(|member| pb::QuorumMember {
                 node_id: member.node.node_id.0,
                 address: member.address.clone(),
@@ -291,6 +294,12 @@ impl controller_server::Controller for ControllerService {
                 ms_since_answer: self.quorum.contact(member).answered.map(|at| millis(at.elapsed())),
                 ms_since_caught_up: self.quorum.contact(member).caught_up.map(|at| millis(at.elapsed())),
             })
+            .chain(absent.iter().map(|(id, address)| pb::QuorumMember {
+                node_id: id.0,
+                address: address.clone(),
+                voter: true,
+                ..Default::default()
+            }))
             .collect();
         Ok(Response::new(pb::DescribeQuorumReply {
             cluster_id: self.cluster_id().unwrap_or_default().to_string(),

@@ -11,6 +11,7 @@ use std::sync::{Arc, OnceLock};
 use raftsman_broker::config::{Loggers, NoLoggers};
 use tracing::Level;
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::LevelFilter;
 
 pub use self::format::LogFormat;
 use self::format::{Content, Formatter};
@@ -86,15 +87,11 @@ pub fn start(level: Option<&str>, default: &str) {
         FORMATTER.get_or_init(|| Formatter { is_terminal: std::io::stderr().is_terminal(), ..Formatter::default() });
     let from_environment = variable("RUST_LOG");
     let wanted = level.or(from_environment.as_deref()).filter(|text| !text.is_empty()).unwrap_or(default);
-    // A filter would take `fatal` or `warning` for the name of a module, and log nothing.
-    let wanted = log4j::filter(wanted).filter(|_| !wanted.contains(',')).unwrap_or(wanted);
-    let (wanted, filter) = match EnvFilter::try_new(directives(wanted)) {
-        Ok(filter) => (wanted, filter),
-        Err(error) => {
-            always(Level::WARN, &format!("log level {wanted:?} is not understood ({error}): using {default}"));
-            (default, EnvFilter::new(directives(default)))
-        }
-    };
+    let wanted = &parse_level(wanted).unwrap_or_else(|error| {
+        always(Level::WARN, &format!("log level {wanted:?} is not understood ({error}): using {default}"));
+        default.to_owned()
+    });
+    let filter = EnvFilter::new(directives(wanted));
     let subscriber = tracing_subscriber::fmt()
         // It would report them with `eprintln!`, which panics if the log's disk is full or its
         // reader is gone.
@@ -109,6 +106,25 @@ pub fn start(level: Option<&str>, default: &str) {
     if subscriber.try_init().is_ok() {
         let _ = LOGGERS.set(Arc::new(ProcessLoggers::new(wanted, Box::new(reload))));
     }
+}
+
+/// Validates a level or a filter in `RUST_LOG` syntax, and translates log4j's level names.
+///
+/// # Errors
+/// The syntax is invalid, or a word is neither a level nor a module. A filter would take a misspelled
+/// level for a module name, and log nothing.
+pub fn parse_level(text: &str) -> Result<String, String> {
+    let is_module = |word: &str| word.starts_with("raftsman") || word == "openraft" || VERBOSE.contains(&word);
+    let words = text.split(',').map(str::trim).filter(|word| !word.is_empty());
+    let words: Vec<&str> = words.map(|word| log4j::filter(word).unwrap_or(word)).collect();
+    let is_valid =
+        |word: &str| word.contains(['=', ':', '[', ']']) || is_module(word) || word.parse::<LevelFilter>().is_ok();
+    if let Some(word) = words.iter().find(|word| !is_valid(word)) {
+        return Err(format!("{word} is not a log level: expected error, warn, info, debug, trace or MODULE=LEVEL"));
+    }
+    let filter = words.join(",");
+    EnvFilter::try_new(&filter).map_err(|error| error.to_string())?;
+    Ok(filter)
 }
 
 /// The loggers whose levels clients may change.
@@ -136,6 +152,14 @@ fn directives(wanted: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_misspelled_level_is_not_taken_for_a_module() {
+        for wrong in ["inof", "verbose", "inof,raftsman_log=debug", "raftsman=inof"] {
+            assert!(parse_level(wrong).is_err(), "{wrong}");
+        }
+        assert_eq!(parse_level("WARNING, raftsman_log,h2=info").unwrap(), "warn,raftsman_log,h2=info");
+    }
 
     #[test]
     fn libraries_are_quietened_unless_the_filter_is_trace_or_names_targets() {

@@ -13,7 +13,7 @@ use raftsman_broker::BrokerConfig;
 use raftsman_broker::config::{
     CleanerConfig, GroupConfig, ListenerConfig, TransactionConfig, TransactionsConfig, Window,
 };
-use raftsman_config::{ConfigError, Endpoint, ServerConfig, Settings};
+use raftsman_config::{ConfigError, Endpoint, ServerConfig, Settings, VoterAddress};
 use raftsman_controller::decide::{ClusterSettings, TokenSettings};
 use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use raftsman_settings::{Setting, Value, node};
@@ -24,6 +24,7 @@ pub(crate) use self::in_force::in_force;
 use self::share_groups::share_groups;
 use self::streams_groups::streams_groups;
 use crate::directories::Directories;
+use crate::initial_controllers::initial_controllers;
 use crate::logging;
 use crate::network::{Machine, controller_listener, network, replica_fetchers};
 use crate::node_security::NodeSecurity;
@@ -120,11 +121,12 @@ pub(crate) fn controller_config(
     directories: &Directories,
 ) -> Result<ControllerConfig, ConfigError> {
     let settings = &config.settings;
-    let voters = config.voters.iter();
+    let voter = |it: &VoterAddress| Voter { node_id: BrokerId(it.node_id), host: it.host.clone(), port: it.port };
     let advertised = config.listeners.controller_advertised.as_ref();
     Ok(ControllerConfig {
         node_id: BrokerId(config.node_id),
-        voters: voters.map(|v| Voter { node_id: BrokerId(v.node_id), host: v.host.clone(), port: v.port }).collect(),
+        voters: config.voters.iter().map(voter).collect(),
+        initial_controllers: initial_controllers(config, directories)?.iter().map(voter).collect(),
         bootstrap_servers: config.bootstrap_servers.clone(),
         advertised_host: advertised.map(|a| a.host.clone()).unwrap_or_default(),
         advertised_port: advertised.map_or(0, |a| a.port),

@@ -1,7 +1,7 @@
 //! DescribeQuorum (key 55, KIP-595, KIP-836): the leader and members of the metadata quorum, and
 //! how far each member has replicated.
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
 use raftsman_protocol::Str;
@@ -19,6 +19,8 @@ use crate::api::{CloseReason, Context, Node};
 const METADATA_TOPIC: &str = "__cluster_metadata";
 /// The first version with directory ids and the controllers' addresses.
 const DIRECTORIES_AND_NODES_FROM: i16 = 2;
+/// How long a response waits for this node to apply the metadata up to the reported high watermark.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 refusable!(DescribeQuorumRequest, Cluster, DescribeQuorumResponse { error_message: Some(CLUSTER_REFUSAL.into()) });
 
@@ -35,6 +37,9 @@ pub async fn handle(
         Ok(quorum) => quorum,
         Err(error) => return Ok(refused(error.error_code(), error.to_string())),
     };
+    // The client's next Metadata request then gets a current view. A node that lags still responds,
+    // because operators use this request to investigate lag.
+    ctx.state.metadata().wait_for_version(quorum.metadata_version, CATCH_UP_TIMEOUT).await;
     let image = ctx.state.metadata().load();
     let mut partition = DescribedQuorumPartition {
         // As in Kafka, the message is empty if there is no error.
@@ -139,10 +144,10 @@ fn leader_epoch(image: &MetadataImage) -> i32 {
 /// The controllers without a vote, and the brokers. They follow the metadata.
 fn observers(image: &MetadataImage, quorum: &DescribeQuorumReply) -> Vec<ReplicaState> {
     let now_ms = now_ms();
-    let learners = quorum.members.iter().filter(|member| !member.voter && !is_forgotten(member));
+    let learners = quorum.members.iter().filter(|member| !member.voter && !is_forgotten(member, quorum));
     let mut observers: Vec<ReplicaState> = learners.map(|learner| controller(learner, quorum, now_ms)).collect();
     let is_listed = |id: BrokerId| {
-        quorum.members.iter().any(|member| member.node_id == id.0 && (member.voter || !is_forgotten(member)))
+        quorum.members.iter().any(|member| member.node_id == id.0 && (member.voter || !is_forgotten(member, quorum)))
     };
     let is_alive = |broker: &BrokerRegistration| broker.state != BrokerState::Fenced;
     let following = image.brokers.values().filter(|broker| is_alive(broker) && !is_listed(broker.id));
@@ -155,9 +160,9 @@ fn observers(image: &MetadataImage, quorum: &DescribeQuorumReply) -> Vec<Replica
 
 /// Whether a controller without a vote has been silent for so long that it is probably gone for
 /// good. The limit is Kafka's.
-fn is_forgotten(member: &QuorumMember) -> bool {
+fn is_forgotten(member: &QuorumMember, quorum: &DescribeQuorumReply) -> bool {
     const FORGOTTEN_AFTER_MS: u64 = 300_000;
-    member.ms_since_answer.is_none_or(|ms| ms > FORGOTTEN_AFTER_MS)
+    Some(member.node_id) != quorum.active_controller && member.ms_since_answer.is_none_or(|ms| ms > FORGOTTEN_AFTER_MS)
 }
 
 fn observer(id: BrokerId, quorum: &DescribeQuorumReply, now_ms: i64) -> ReplicaState {

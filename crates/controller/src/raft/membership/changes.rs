@@ -11,7 +11,7 @@ use raftsman_types::BrokerId;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::features::check_joiner;
-use super::node_ids::{stale_voters, unlisted};
+use super::node_ids::{listed_by_all, stale_voters, unlisted};
 use crate::raft::network::peers::{Dial, dial};
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::ASK_TIMEOUT;
@@ -180,7 +180,7 @@ impl Quorum {
             self.contacts.compare_logs(&now);
             // The lock is taken while a request changes the voters.
             if let Ok(_guard) = self.changing_voters.try_lock() {
-                if let Some(change) = self.due_change(&now) {
+                if let Some(change) = self.due_change(&now, &self.listed_voters(&now).await) {
                     self.change(change, false).await;
                 } else if compared.is_none_or(|at| at.elapsed() >= COMPARE_EVERY) {
                     self.remove_wrong_voters(now.membership_config.membership()).await;
@@ -217,7 +217,23 @@ impl Quorum {
         self.change(ChangeMembers::ReplaceAllVoters(next), retain).await;
     }
 
-    fn due_change(&self, metrics: &Metrics) -> Option<ChangeMembers<RaftId, QuorumNode>> {
+    /// The nodes that `controller.quorum.voters` makes voters.
+    async fn listed_voters(&self, metrics: &Metrics) -> BTreeSet<BrokerId> {
+        let own = self.address_book.listed();
+        let voters: BTreeSet<RaftId> = metrics.membership_config.membership().voter_ids().collect();
+        if own.len() <= 1 {
+            // A list that names only this controller is that of a cluster of one. Others may have
+            // joined since, and a request may have removed this controller from the voters.
+            BTreeSet::new()
+        } else if voters.contains(&metrics.id) {
+            own.into_keys().collect()
+        } else {
+            // A leader that was removed from the voters leads until it stops, and its list is outdated.
+            listed_by_all(&voters, &self.describe_members(metrics).await)
+        }
+    }
+
+    fn due_change(&self, metrics: &Metrics, listed: &BTreeSet<BrokerId>) -> Option<ChangeMembers<RaftId, QuorumNode>> {
         let membership = metrics.membership_config.membership();
         let configurations = membership.get_joint_config();
         let voters = configurations.last()?.clone();
@@ -229,10 +245,7 @@ impl Quorum {
         for learner in &learners {
             let node_id = node_of(learner)?;
             let same_node: BTreeSet<RaftId> = voters.iter().filter(|v| node_of(v) == Some(node_id)).copied().collect();
-            // A list that names only this controller is that of a cluster of one. Others may have
-            // joined since, and a request may have taken this controller's vote.
-            let is_listed = self.address_book.listed_count() > 1 && self.address_book.is_listed(node_id);
-            let should_vote = is_listed || !same_node.is_empty();
+            let should_vote = listed.contains(&node_id) || !same_node.is_empty();
             if should_vote && self.has_caught_up(*learner, metrics) {
                 let mut next: BTreeSet<RaftId> = voters.difference(&same_node).copied().collect();
                 next.insert(*learner);

@@ -107,7 +107,8 @@ impl Quorum {
     async fn attempt(&self, configured: Option<&str>, search: &mut Search) -> Result<bool, String> {
         let own_id = self.identity.raft_id();
         let seeds = self.describe_seeds().await;
-        let wrong = contradiction((own_id, self.address_book.own().node_id), &self.address_book.listed(), &seeds);
+        let wrong =
+            contradiction((own_id, self.address_book.own().node_id), self.address_book.initial_voters(), &seeds);
         search.contradicted.check(wrong.clone())?;
         if wrong.is_some() {
             search.log_wait(wrong);
@@ -122,11 +123,16 @@ impl Quorum {
         let others: Vec<Description> = seeds.into_iter().filter(|seed| seed.raft_id != own_id).collect();
         if let Some(member) = others.iter().find(|other| other.is_member()) {
             self.join_cluster_of(member, &others, configured, search).await?;
-        } else if own_entry.is_none() && self.is_pristine().map_err(|e| e.to_string())? {
-            // A member of an older membership whose address has changed has to wait for the others
-            // instead.
+        } else if own_entry.is_some() {
+            // This member's address has changed. A single voter has no other controller to ask, so it
+            // records the address itself. The next attempt checks the result.
+            if self.state().leads_in_term.is_some() {
+                self.admit(own_id, self.address_book.own().clone()).await;
+            }
+            return Ok(false);
+        } else if self.is_pristine().map_err(|e| e.to_string())? {
             let alone = is_itself && self.address_book.has_one_bootstrap_server();
-            if alone || self.address_book.listed_count() == 1 {
+            if alone || self.address_book.initial_voters().len() == 1 {
                 self.check_never_joined()?;
             }
             if self.address_book.earlier_life().is_none() && (alone || self.may_form(&others, search)) {
@@ -142,9 +148,9 @@ impl Quorum {
     fn check_never_joined(&self) -> Result<(), String> {
         let Some(evidence) = self.address_book.earlier_life() else { return Ok(()) };
         Err(format!(
-            "the metadata log of this node is empty, but it was in a cluster before: {evidence}; restore the \
-             metadata log ({}) from a backup, or to start over with an empty cluster move everything in log.dirs \
-             away",
+            "the metadata log of this node is empty ({}), but the node was in a cluster before: {evidence}. Check that \
+             all disks are mounted, and that metadata.log.dir, or else the first of log.dirs, is the same directory as \
+             before. If the metadata log is lost, restore it from a backup",
             self.address_book.metadata_dir().display()
         ))
     }
@@ -153,7 +159,12 @@ impl Quorum {
         let binding = self.identity.binding();
         let wait_reason = WaitReason {
             own: self.address_book.own().node_id,
-            listed: self.address_book.listed(),
+            listed: self.address_book.initial_voters().clone(),
+            source: if self.address_book.listed().is_empty() {
+                "--initial-controllers"
+            } else {
+                "controller.quorum.voters"
+            },
             bootstrap: self.address_book.bootstrap(),
             others,
             promised: binding.as_ref().and_then(|b| Some((&*b.cluster_id, b.promised_to?))),
@@ -171,16 +182,16 @@ impl Quorum {
             .iter()
             .filter(|other| self.may_form_with(other))
             .map(|other| other.node.node_id)
-            .chain(self.address_book.is_listed(own).then_some(own))
+            .chain(self.address_book.initial_voters().contains_key(&own).then_some(own))
             .collect();
-        search.majority.may_form(own, &candidates, self.address_book.listed_count(), Instant::now())
+        search.majority.may_form(own, &candidates, self.address_book.initial_voters().len(), Instant::now())
     }
 
     /// Majorities of two different lists may have no common member. So only controllers with the
     /// same list form a cluster. A controller that answers at another node's address has a wrong
     /// `node.id`.
     fn may_form_with(&self, other: &Description) -> bool {
-        let own = self.address_book.listed();
+        let own = self.address_book.initial_voters();
         let is_at_listed_address = own.get(&other.node.node_id) == Some(&other.address);
         other.pristine && !other.lost_log && is_at_listed_address && own.keys().eq(&other.listed)
     }
@@ -206,7 +217,7 @@ impl Quorum {
                 members.insert(other.raft_id, other.node.clone());
             }
         }
-        if (members.len() + 1) * 2 <= self.address_book.listed_count() {
+        if (members.len() + 1) * 2 <= self.address_book.initial_voters().len() {
             return Ok(());
         }
         let promise = Binding { cluster_id: cluster_id.clone(), promised_to: Some(own_id) };
@@ -225,6 +236,12 @@ impl Quorum {
         members.insert(own_id, own);
         let count = members.len();
         match self.raft.initialize(members).await {
+            Ok(()) if count < self.address_book.initial_voters().len() => tracing::warn!(
+                %cluster_id,
+                voters = count,
+                "formed a cluster without some of the listed controllers. The cluster is new and empty: if an absent \
+                 controller already has data, stop this node and see docs/quorum-changes.md"
+            ),
             Ok(()) => tracing::info!(%cluster_id, voters = count, "formed a cluster"),
             Err(error) => tracing::warn!(%error, "cannot form the cluster yet"),
         }

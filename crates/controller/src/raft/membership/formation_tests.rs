@@ -26,6 +26,7 @@ fn config(id: i32, ports: &[u16], home: &Path) -> ControllerConfig {
         node_id: BrokerId(id),
         voters: ports.iter().zip(1..).map(voter).collect(),
         bootstrap_servers: Vec::new(),
+        initial_controllers: Vec::new(),
         advertised_host: String::new(),
         advertised_port: 0,
         metadata_dir: home.to_owned(),

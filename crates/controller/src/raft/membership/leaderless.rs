@@ -33,7 +33,10 @@ impl Quorum {
             };
             // Until a change is complete, the majority of the earlier voters still counts.
             if !is_changing && std::mem::replace(&mut votes, voters.contains_key(&self.identity.raft_id())) != votes {
-                let change = if votes { "this controller votes" } else { "this controller votes no longer" };
+                let change = match votes {
+                    true => "quorum role is voter: this controller votes in controller elections",
+                    false => "quorum role is observer: this controller votes no longer",
+                };
                 tracing::info!(controllers = voters.len(), "{change}");
             }
             if self.state().leader.is_some() {

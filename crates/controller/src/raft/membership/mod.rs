@@ -3,8 +3,9 @@
 //! `formation` finds or forms the cluster, with the pure rules of `majority` and `node_ids`. On the
 //! leader, `changes` keeps the members as configured and `voters` changes them by request.
 //! `features` asks the members what they support. `wait_reason` and `leaderless` tell the operator
-//! why there is no cluster or no leader.
+//! why there is no cluster or no leader, and `absent` finds configured controllers that are not in it.
 
+mod absent;
 pub(super) mod changes;
 mod features;
 mod formation;

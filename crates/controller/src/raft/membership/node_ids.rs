@@ -65,6 +65,12 @@ pub(super) fn unlisted(voters: &BTreeMap<RaftId, BrokerId>, answers: &[Descripti
     voters.iter().filter(|(_, node_id)| !list.contains(node_id)).map(|(id, _)| *id).collect()
 }
 
+/// The nodes in `controller.quorum.voters` of every voter. Empty if a voter does not respond.
+pub(super) fn listed_by_all(voters: &BTreeSet<RaftId>, answers: &[Description]) -> BTreeSet<BrokerId> {
+    let list_of = |id: &RaftId| answers.iter().find(|answer| answer.raft_id == *id).map(|answer| answer.listed.clone());
+    voters.iter().map(|id| list_of(id).unwrap_or_default()).reduce(|all, list| &all & &list).unwrap_or_default()
+}
+
 #[cfg(test)]
 mod tests {
     use raftsman_types::DirectoryId;
@@ -116,6 +122,15 @@ mod tests {
         assert_eq!(stale_voters(&voters, &[10, 30].into()), [].into(), "either may be the right one");
         assert_eq!(stale_voters(&voters, &[10, 20, 25, 30].into()), [].into());
         assert_eq!(stale_voters(&voters, &[20, 25].into()), [].into(), "who is merely away has no namesake");
+    }
+
+    #[test]
+    fn a_removed_leader_follows_the_lists_of_the_voters() {
+        let short: BTreeSet<BrokerId> = listed(&[1, 2]).into_keys().collect();
+        let answers = [Description { listed: short.clone(), ..answer(1, 10, 1) }, answer(2, 20, 2), answer(3, 30, 3)];
+        assert_eq!(listed_by_all(&[10, 20].into(), &answers), short);
+        assert_eq!(listed_by_all(&[10, 20].into(), &answers[1..]), [].into());
+        assert_eq!(listed_by_all(&[20].into(), &answers).len(), 3);
     }
 
     #[test]

@@ -11,8 +11,10 @@ use crate::raft::types::RaftId;
 /// What a controller knows while it looks for its cluster.
 pub(super) struct WaitReason<'a> {
     pub own: BrokerId,
-    /// `controller.quorum.voters` with their addresses.
+    /// The initial voters with their addresses.
     pub listed: BTreeMap<BrokerId, String>,
+    /// The setting or flag that lists them.
+    pub source: &'static str,
     pub bootstrap: Vec<String>,
     /// The controllers that answer.
     pub others: &'a [Description],
@@ -27,13 +29,14 @@ pub(super) struct WaitReason<'a> {
 impl WaitReason<'_> {
     /// What it is waiting for. `None` if it is about to join.
     pub fn sentence(&self) -> Option<String> {
+        let source = self.source;
         if let Some(member) = self.others.iter().find(|other| other.is_member()) {
             return self.of_joiner(member);
         }
         if let Some(other) = self.others.iter().find(|other| self.lists_differ(other)) {
             let (ours, theirs) = (ids(self.listed.keys()), ids(&other.listed));
             return Some(format!(
-                "controller.quorum.voters differs: this node {} lists {ours}, {} lists {theirs}; no cluster is formed before all \
+                "{source} differs: this node {} lists {ours}, {} lists {theirs}; no cluster is formed before all \
                  controllers have the same list",
                 self.own,
                 name(other)
@@ -50,8 +53,8 @@ impl WaitReason<'_> {
         if self.listed.is_empty() {
             return Some(format!(
                 "waiting for a cluster to join: none of controller.quorum.bootstrap.servers ({}) belongs to one. \
-                 Start the controllers that do; to form a new cluster, let one node list only itself, or set \
-                 controller.quorum.voters on all",
+                 Start the controllers that do; to form a new cluster, run `kafka-storage format --standalone` \
+                 for one node and restart it, or set controller.quorum.voters on all",
                 self.bootstrap.join(", ")
             ));
         }
@@ -68,7 +71,7 @@ impl WaitReason<'_> {
         }
         let needed = self.listed.len() / 2 + 1;
         Some(format!(
-            "waiting for {needed} of the {} controllers in controller.quorum.voters to form a cluster; {}",
+            "waiting for {needed} of the {} controllers in {source} to form a cluster; {}",
             self.listed.len(),
             self.absent()
         ))
@@ -163,6 +166,7 @@ mod tests {
         WaitReason {
             own: BrokerId(1),
             listed: [1, 2, 3].map(|id| (BrokerId(id), address(id))).into(),
+            source: "controller.quorum.voters",
             bootstrap: Vec::new(),
             others,
             promised: None,

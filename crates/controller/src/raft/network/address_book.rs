@@ -15,6 +15,7 @@ use crate::raft::types::{QuorumNode, format_address};
 pub(in crate::raft) struct AddressBook {
     voters: BTreeMap<BrokerId, (String, u16)>,
     bootstrap: Vec<(String, u16)>,
+    initial_voters: BTreeMap<BrokerId, String>,
     own: QuorumNode,
     metadata_dir: PathBuf,
     earlier_life: Option<String>,
@@ -28,7 +29,9 @@ impl AddressBook {
             config.voters.iter().map(|Voter { node_id, host, port }| (*node_id, (host.clone(), *port))).collect();
         let (host, port) = config.own_address();
         let own = QuorumNode { node_id: config.node_id, directory_id: config.directory_id, host, port };
+        let initial = if voters.is_empty() { &config.initial_controllers } else { &config.voters };
         AddressBook {
+            initial_voters: initial.iter().map(|it| (it.node_id, format_address(&it.host, it.port))).collect(),
             voters,
             bootstrap: config.bootstrap_servers.clone(),
             own,
@@ -55,6 +58,11 @@ impl AddressBook {
     /// `controller.quorum.voters` with their addresses.
     pub fn listed(&self) -> BTreeMap<BrokerId, String> {
         self.voters.iter().map(|(id, (host, port))| (*id, format_address(host, *port))).collect()
+    }
+
+    /// The voters of a new cluster: `controller.quorum.voters`, or else the initial controllers.
+    pub fn initial_voters(&self) -> &BTreeMap<BrokerId, String> {
+        &self.initial_voters
     }
 
     /// The hosts of all configured controllers.
@@ -95,23 +103,18 @@ impl AddressBook {
         addresses.first().map(|(host, port)| format_address(host, *port)).unwrap_or_default()
     }
 
-    pub fn is_listed(&self, node_id: BrokerId) -> bool {
-        self.voters.contains_key(&node_id)
-    }
-
-    pub fn listed_count(&self) -> usize {
-        self.voters.len()
-    }
-
     /// Whether this node forms a cluster alone if its only bootstrap server is the node itself.
     pub fn has_one_bootstrap_server(&self) -> bool {
-        self.voters.is_empty() && self.bootstrap.len() <= 1
+        self.initial_voters.is_empty() && self.bootstrap.len() <= 1
     }
 
-    /// The addresses at which to look for a cluster: all voters, or all bootstrap servers. One of
-    /// them is this node itself, unless an id or an address is wrong.
+    /// The addresses at which to look for a cluster: the initial voters and, in a dynamic quorum, the
+    /// bootstrap servers.
     pub fn seeds(&self) -> Vec<String> {
-        if self.voters.is_empty() { self.bootstrap() } else { self.listed().into_values().collect() }
+        let mut seeds = if self.voters.is_empty() { self.bootstrap() } else { Vec::new() };
+        seeds.retain(|seed| self.initial_voters.values().all(|voter| voter != seed));
+        seeds.extend(self.initial_voters.values().cloned());
+        seeds
     }
 }
 
@@ -128,6 +131,7 @@ mod tests {
         AddressBook {
             voters: [1, 2].map(voter).into(),
             bootstrap: Vec::new(),
+            initial_voters: BTreeMap::new(),
             own,
             metadata_dir: PathBuf::new(),
             earlier_life: None,

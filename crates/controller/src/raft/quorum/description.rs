@@ -29,7 +29,7 @@ pub(in crate::raft) struct Description {
     pub cluster_id: Option<String>,
     /// The leader, as far as it knows.
     pub leader: Option<(RaftId, QuorumNode)>,
-    /// Its `controller.quorum.voters`.
+    /// Its `controller.quorum.voters`, or its initial controllers while its log is empty.
     pub listed: BTreeSet<BrokerId>,
     /// Empty if its release reports none.
     pub features: Vec<FeatureRange>,

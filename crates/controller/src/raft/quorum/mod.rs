@@ -9,7 +9,7 @@ mod distance;
 mod election;
 pub(super) mod measures;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -62,6 +62,8 @@ pub(crate) struct Quorum {
     pub unclean_elections: Counter,
     /// Held while a request changes the voters.
     pub(super) changing_voters: tokio::sync::Mutex<()>,
+    /// Configured controllers that belong to another cluster, with their addresses.
+    pub(super) in_other_clusters: Mutex<BTreeMap<BrokerId, String>>,
     /// Notified when another controller reports that the leader is dead.
     pub(super) leader_suspected: Notify,
     /// The longest round trip to another controller.
@@ -152,6 +154,7 @@ impl Quorum {
             authorizer: config.authorizer.clone(),
             initial_users: config.defaults.initial_users.clone(),
             changing_voters: tokio::sync::Mutex::default(),
+            in_other_clusters: Mutex::default(),
             leader_suspected: Notify::new(),
             farthest: watch::Sender::new(Duration::ZERO),
             failure: watch::Sender::new(None),

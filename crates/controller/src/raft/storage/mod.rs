@@ -44,8 +44,7 @@ const SNAPSHOTS: &str = "snapshots";
 pub(crate) enum OpenError {
     #[error("{reason}\n{}", what_to_do(path))]
     Unusable { path: std::path::PathBuf, reason: io::Error },
-    /// There is not enough disk space, or there are too few file descriptors, to open it. That does
-    /// not mean that it is damaged.
+    /// The process lacks a resource or a permission. That does not mean that the directory is corrupt.
     #[error(
         "{reason}\nThe metadata log in {path} cannot be opened for lack of {lacks}. Its contents are intact: \
          {remedy}, and start the node again."
@@ -66,7 +65,17 @@ pub(crate) enum OpenError {
 impl OpenError {
     pub(super) fn of(path: &Path, reason: io::Error) -> OpenError {
         let path = path.to_owned();
-        match shortage(&reason) {
+        let lack = match reason.kind() {
+            io::ErrorKind::PermissionDenied => {
+                Some(("file permissions", "make the node's user the owner of the data directory (chown -R)"))
+            }
+            io::ErrorKind::ReadOnlyFilesystem => Some(("write access", "mount the volume read-write")),
+            io::ErrorKind::OutOfMemory | io::ErrorKind::WouldBlock => {
+                Some(("memory or threads", "raise the limits of the process (ulimit -v, ulimit -u)"))
+            }
+            _ => shortage(&reason),
+        };
+        match lack {
             Some((lacks, remedy)) => OpenError::Lacks { path, reason, lacks, remedy },
             None => OpenError::Unusable { path, reason },
         }

@@ -313,3 +313,12 @@ fn a_shortage_of_space_or_files_is_not_reported_as_damage() {
     let damaged = OpenError::of(Path::new("/data"), std::io::Error::from_raw_os_error(5));
     assert!(damaged.to_string().contains("backup"), "{damaged}");
 }
+
+#[test]
+fn setup_errors_are_not_reported_as_corruption() {
+    use rustix::io::Errno;
+    for (errno, remedy) in [(Errno::ACCESS, "chown"), (Errno::ROFS, "read-write"), (Errno::AGAIN, "ulimit -u")] {
+        let message = super::OpenError::of("data".as_ref(), errno.into()).to_string();
+        assert!(message.contains(remedy) && !message.contains("backup") && !message.contains("away"), "{message}");
+    }
+}

@@ -1,0 +1,59 @@
+//! Finds configured controllers that have not joined this cluster, or that belong to another one.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_types::{BrokerId, WaitLog};
+use tokio::time::{Instant, sleep};
+
+use super::wait_reason::name;
+use crate::raft::quorum::{Quorum, QuorumState};
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
+
+impl Quorum {
+    /// Logs an error while a configured controller belongs to another cluster. Both clusters keep
+    /// running, because only the operator knows which one has the data that matters.
+    pub async fn detect_other_clusters(self: Arc<Quorum>) {
+        let (mut log, started) = (WaitLog::repeating(Duration::ZERO, LOG_INTERVAL), Instant::now());
+        if self.address_book.seeds().len() < 2 {
+            return;
+        }
+        loop {
+            sleep(CHECK_INTERVAL).await;
+            let Some(own) = self.feed.image().cluster_id else { continue };
+            let mut others = self.describe_seeds().await;
+            others.retain(|other| other.is_member() && other.cluster_id.as_deref() != Some(&*own));
+            *self.in_other_clusters.lock() = others.iter().map(|it| (it.node.node_id, it.address.clone())).collect();
+            let named: Vec<String> = others
+                .iter()
+                .map(|other| format!("{} to cluster {}", name(other), other.cluster_id.as_deref().unwrap_or_default()))
+                .collect();
+            if let Some(named) = log.due((!named.is_empty()).then(|| named.join(", ")), started.elapsed()) {
+                tracing::error!(
+                    "cluster IDs differ: this node belongs to cluster {own}, {named}. The clusters share no topics or \
+                     records. Check the controller addresses, and see \"Two clusters\" in docs/quorum-changes.md"
+                );
+            }
+        }
+    }
+
+    /// The configured controllers that should be voters but are not, with their addresses. Empty
+    /// unless this controller is both the leader and a voter, because only then its list applies.
+    pub fn absent_voters(&self, state: &QuorumState) -> BTreeMap<BrokerId, String> {
+        let members = |id: BrokerId| state.members.iter().filter(move |member| member.node.node_id == id);
+        let is_voter = |id| members(id).any(|member| member.is_voter);
+        if state.leads_in_term.is_none() || !is_voter(self.node_id()) {
+            return BTreeMap::new();
+        }
+        // An initial controller that is an observer may have been removed by request.
+        let mut absent = self.address_book.initial_voters().clone();
+        absent.retain(|id, _| members(*id).next().is_none());
+        absent.extend(self.in_other_clusters.lock().clone());
+        absent.extend(self.address_book.listed());
+        absent.retain(|id, _| !is_voter(*id));
+        absent
+    }
+}
