@@ -81,7 +81,8 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     let cancelled = balance(&tools, &["--cancel"]);
     assert!(cancelled.contains("0 moves cancelled") && cancelled.contains("Broker 3 is cordoned"), "{cancelled}");
 
-    assert!(emptied.contains("one of 3 voters") && emptied.contains("remove-controller"), "{emptied}");
+    assert!(emptied.contains("one of 3 voters") && emptied.contains("controller.quorum.voters"), "{emptied}");
+    assert!(!emptied.contains("remove-controller"), "a static quorum rejects that command: {emptied}");
     wait_until("the drained broker to stay empty", PATIENCE, || {
         let shown = balance(&tools, &[]);
         shown.contains("cordoned") && shown.contains("Nothing has to move.")

@@ -82,12 +82,13 @@ fn a_killed_node_is_restarted_and_a_stopped_cluster_keeps_its_data() {
     assert!(back != nodes[2] && cluster.output().contains("node 3 (pid"), "{}", cluster.output());
     tools.wait_until_in_sync("orders", 3);
 
-    // The base port is in use now. A second cluster must report that before it changes anything.
+    // The directory is in use now. A second cluster must report that before it changes anything.
     let (directory, port) = (folder.path().display().to_string(), base_port.to_string());
     let second = Command::new(raftsman_binary()).args(["cluster", "--dir", &directory, "--base-port", &port]).output();
     let second = second.expect("the binary can be started");
     let said = String::from_utf8_lossy(&second.stderr).into_owned();
     assert!(second.status.code() == Some(1) && said.contains(&port) && said.contains("--base-port"), "{said}");
+    assert!(said.contains("already running"), "{said}");
 
     cluster.signal(Signal::INT);
     assert_eq!(cluster.wait(PATIENCE).code(), Some(0), "{}", cluster.output());

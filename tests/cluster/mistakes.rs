@@ -31,11 +31,12 @@ const FILES: &[(&str, &str, &[&str])] = &[
 const COMMANDS: &[(&str, &str, &[&str])] = &[
     ("a file that is not there", "server kafka.properties", &["kafka.properties", "`raftsman server` alone"]),
     ("a tool by half its name", "topics --list", &["did you mean kafka-topics?"]),
+    ("a misspelt log level", "server --log-level inof", &["inof is not a log level", "info"]),
     ("no address", "kafka-topics --list", &["--bootstrap-server localhost:9092"]),
     ("an address without a port", "kafka-topics --bootstrap-server localhost --list", &["localhost:9092"]),
     (
         "a port where nobody listens",
-        "kafka-topics --bootstrap-server {closed} --list",
+        "kafka-topics --bootstrap-server {closed} --list --command-config brief.properties",
         &["refused", "`raftsman server`"],
     ),
     ("the controller's port", "kafka-topics --bootstrap-server {controller} --list", &["a controller's address"]),
@@ -138,6 +139,7 @@ fn beginners_mistakes_are_answered_with_cause_and_remedy() {
         placeholders.fill("kafka-verifiable-producer --bootstrap-server {node} --topic orders --max-messages 9");
     raftsman(folder, &filled);
 
+    std::fs::write(folder.join("brief.properties"), "default.api.timeout.ms=500").expect("a file can be written");
     let mut wrong = Vec::new();
     for (mistake, lines, words) in FILES {
         let data = if lines.contains("log.dirs") {

@@ -5,6 +5,7 @@
 //! # Rules
 //!
 //! - A partition keeps its number of replicas, and never ends up in fewer racks than before.
+//!   Only [`add_replicas`] raises the number.
 //! - Decommissioned brokers are drained. Brokers that are down or cordoned get nothing.
 //! - Apart from that, a replica moves only if the gain in evenness exceeds the cost. The cost grows
 //!   with the replica's size, so the load ends up nearly even, not exactly.
@@ -22,6 +23,7 @@ mod moves;
 mod placement;
 mod plan;
 mod racks;
+mod replicate;
 mod space;
 mod spread;
 #[cfg(test)]
@@ -31,4 +33,5 @@ pub use cluster::{Broker, BrokerAvailability, Cluster, Partition};
 pub use load::{Load, loads};
 pub use moves::{Move, Reason};
 pub use plan::{Plan, plan, plan_step};
+pub use replicate::add_replicas;
 pub use space::{MOST_BYTES, Space};

@@ -12,6 +12,8 @@ pub struct Move {
 /// Why a partition gets new replicas, the strongest reason first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
+    /// The partition has fewer replicas than requested.
+    ReplicationFactor,
     /// A broker leaves.
     Drain,
     /// Replicas share a rack although another one is free.

@@ -222,6 +222,12 @@ impl<'a> Placement<'a> {
         self.note(at, reason);
     }
 
+    pub fn add_replica(&mut self, at: usize, to: usize) {
+        self.replicas[at].push(to);
+        self.brokers[to].add(at, &self.cluster.partitions[at]);
+        self.note(at, Reason::ReplicationFactor);
+    }
+
     /// Restores the original position of every replica that is still on its original broker, so
     /// that no leadership changes without a reason.
     pub fn restore_order(&mut self) {

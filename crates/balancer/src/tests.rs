@@ -298,3 +298,18 @@ fn a_small_cluster_is_planned_as_a_person_would() {
     let unlisted = Cluster { brokers: three(present), partitions: vec![partition(&[9], 5)] };
     assert_eq!(plan(&unlisted), Plan::default(), "broker 9 is not there, so it may come back");
 }
+
+#[test]
+fn replicas_are_added_on_available_brokers_in_other_racks() {
+    use BrokerAvailability::{Cordoned, Present};
+    let brokers = [(1, "a", Present), (2, "a", Present), (3, "b", Present), (4, "b", Present), (5, "c", Cordoned)];
+    let brokers = brokers.map(|(id, rack, availability)| broker(id, Some(rack), availability)).into();
+    let partitions = vec![partition(&[1], 0), partition(&[1], 0), partition(&[1, 3, 4], 0), partition(&[1], 0)];
+    let cluster = Cluster { brokers, partitions };
+    let added = |partitions: &[usize], factor| -> Vec<Vec<i32>> {
+        let moves = crate::add_replicas(&cluster, partitions, factor).moves;
+        moves.iter().map(|moved| moved.replicas.iter().map(|id| id.0).collect()).collect()
+    };
+    assert_eq!(added(&[0, 1, 2], 2), [[1, 3], [1, 4]]);
+    assert_eq!(added(&[2], 5), [[1, 3, 4, 2]]);
+}

@@ -7,7 +7,7 @@ use clap::{Args, Parser, Subcommand};
 #[command(name = "raftsman", version = raftsman_types::version::with_commit(), propagate_version = true)]
 pub struct Arguments {
     /// Log level: error, warn, info, debug, or a filter in RUST_LOG syntax. Overrides RUST_LOG.
-    #[arg(long, global = true, value_name = "LEVEL")]
+    #[arg(long, global = true, value_name = "LEVEL", value_parser = raftsman_server::logging::parse_level)]
     pub log_level: Option<String>,
     /// What to do.
     #[command(subcommand)]

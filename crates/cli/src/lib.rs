@@ -52,6 +52,10 @@ fn start(words: &[OsString]) -> ExitCode {
 
 fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure> {
     let log_level = log_level.as_deref();
+    // The first process of a container has no default signal actions.
+    if std::process::id() == 1 {
+        raftsman_tools::signals::install()?;
+    }
     if !command.starts_logging() {
         raftsman_server::logging::start(log_level, "error");
     }

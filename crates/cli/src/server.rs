@@ -2,8 +2,6 @@
 
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Args;
 use raftsman_config::process_environment;
@@ -11,7 +9,8 @@ use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_server::{Server, ServerConfig, ServerHandle, Warning, logging};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::key_value;
-use tokio::signal::unix::{SignalKind, signal};
+use raftsman_tools::signals::{self, EndSignals};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// `raftsman server`.
 #[derive(Debug, Args)]
@@ -27,8 +26,7 @@ pub struct ServerArguments {
     pub log_format: Option<raftsman_server::logging::LogFormat>,
 }
 
-/// Starts the node and runs it until SIGTERM or SIGINT (then it hands its leaderships over first; a
-/// second signal ends it at once), or until it cannot go on.
+/// Runs the node until a signal starts a controlled shutdown, or until the node fails.
 pub fn run(arguments: &ServerArguments, log_level: Option<&str>) -> ExitCode {
     // Before any thread: a node that belongs to `cluster` or `demo` ends with it.
     if let Err(error) = crate::cluster::die_with_parent() {
@@ -46,13 +44,17 @@ fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
     let (config, warnings) = ServerConfig::load(path, overrides, process_environment())?;
     print_warnings(&warnings);
     let runtime = current_thread().build().map_err(Failure::system("cannot start a runtime"))?;
-    let starting = EndAtSignals::begin()?;
+    // During startup a signal ends the process immediately, because a takeover may wait for hours.
+    signals::install()?;
+    // Operators send SIGQUIT to Kafka for a thread dump, and expect the node to keep running.
+    let quit = block_on(&runtime, async { signal(SignalKind::quit()) });
+    let quit = quit.map_err(Failure::system("cannot handle signals"))?;
     let node = Server::start(config, None).map_err(|error| Failure::Said(error.to_string()))?;
-    let end = block_on(&runtime, wait_for_end(&node, starting))?;
+    let end = block_on(&runtime, wait_for_end(&node, quit))?;
     match end {
         End::Signal(name) => {
             tracing::info!("{name}: stopping; a second signal stops immediately");
-            stop(node, &runtime);
+            node.shutdown(true);
             Ok(ExitCode::SUCCESS)
         }
         End::Failure(failure) => {
@@ -67,40 +69,17 @@ enum End {
     Failure(String),
 }
 
-/// Until it is dropped, SIGTERM and SIGINT end the process at once. A takeover may wait for hours, and
-/// the first process of a container would ignore them.
-pub(crate) struct EndAtSignals(Arc<AtomicBool>);
-
-impl EndAtSignals {
-    pub fn begin() -> Result<EndAtSignals, Failure> {
-        let is_armed = Arc::new(AtomicBool::new(true));
-        for signal in [signal_hook::consts::SIGTERM, signal_hook::consts::SIGINT] {
-            signal_hook::flag::register_conditional_shutdown(signal, 128 + signal, is_armed.clone())
-                .map_err(Failure::system("cannot wait for signals"))?;
-        }
-        Ok(EndAtSignals(is_armed))
-    }
-}
-
-impl Drop for EndAtSignals {
-    fn drop(&mut self) {
-        self.0.store(false, Ordering::SeqCst);
-    }
-}
-
-async fn wait_for_end(node: &ServerHandle, starting: EndAtSignals) -> Result<End, Failure> {
-    let no_signals = || Failure::system("cannot wait for signals");
-    let mut terminated = signal(SignalKind::terminate()).map_err(no_signals())?;
-    let mut interrupted = signal(SignalKind::interrupt()).map_err(no_signals())?;
-    drop(starting);
-    let announced = async {
+async fn wait_for_end(node: &ServerHandle, mut quit: Signal) -> Result<End, Failure> {
+    let mut signals = EndSignals::listen_without_timeout()?;
+    let running = async {
         announce(node).await;
-        std::future::pending().await
+        while quit.recv().await.is_some() {
+            tracing::info!("SIGQUIT is ignored: there is no JVM to print a thread dump");
+        }
     };
     Ok(tokio::select! {
-        () = announced => End::Failure("the node was stopped".to_owned()),
-        _ = terminated.recv() => End::Signal("SIGTERM"),
-        _ = interrupted.recv() => End::Signal("SIGINT"),
+        () = running => End::Failure("the node was stopped".to_owned()),
+        signal = signals.received() => End::Signal(signal.name),
         failure = node.wait_failed() => End::Failure(failure),
     })
 }
@@ -113,23 +92,6 @@ async fn announce(node: &ServerHandle) {
     {
         logging::always(tracing::Level::INFO, &message);
     }
-}
-
-/// Stops in order on a thread of its own, while this one waits for a second signal.
-fn stop(node: ServerHandle, runtime: &tokio::runtime::Runtime) {
-    let stopping = runtime.spawn_blocking(move || node.shutdown(true));
-    block_on(runtime, async {
-        let (Ok(mut terminated), Ok(mut interrupted)) =
-            (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))
-        else {
-            return;
-        };
-        tokio::select! {
-            stopped = stopping => if stopped.is_err() { tracing::error!("the node did not shut down cleanly") },
-            _ = terminated.recv() => std::process::exit(1),
-            _ = interrupted.recv() => std::process::exit(1),
-        }
-    });
 }
 
 /// Keys without effect go in one line: a stock file has several, and none of them matters alone.

@@ -99,12 +99,22 @@ fn is_wanted(id: i32, arguments: &ServerStopArguments) -> bool {
 /// The settings of a node with this command line, `None` if it is none.
 fn settings(words: &[String], folder: &Path) -> Option<Vec<(String, String)>> {
     let program = Path::new(words.first()?).file_name()?.to_str()?;
-    let at = words.iter().position(|word| word == "server" || word == "kafka-server-start");
     let starts = match program {
-        "raftsman" => at? + 1,
-        name if name.starts_with("kafka-server-start") => 1,
-        _ => return None,
+        // Only --log-level can precede the command.
+        "raftsman" if words.get(1)? == "--log-level" => 4,
+        "raftsman" if words.get(1)?.starts_with("--log-level=") => 3,
+        "raftsman" => 2,
+        _ => 1,
     };
+    let is_node = match Path::new(words.get(starts - 1)?).file_stem()?.to_str()? {
+        "server" => program == "raftsman",
+        "kafka-server-start" => true,
+        "kafka-run-class" => words[starts..].iter().any(|word| word == "kafka.Kafka"),
+        _ => false,
+    };
+    if !is_node {
+        return None;
+    }
     let mut settings = Vec::new();
     let mut words = words[starts..].iter().filter(|word| !word.is_empty());
     while let Some(word) = words.next() {
@@ -142,7 +152,25 @@ mod tests {
             "node.id=7 process.roles=broker node.id=8"
         );
         assert_eq!(read("kafka-server-start.sh a.properties").unwrap(), "node.id=7 process.roles=broker");
-        for other in ["raftsman health", "raftsman cluster", "java kafka.Kafka server", "vim server"] {
+        for node in [
+            "raftsman --log-level warn server",
+            "raftsman --log-level=warn kafka-server-start.sh",
+            "kafka-run-class.sh kafka.Kafka",
+        ] {
+            assert_eq!(read(node), Some(String::new()), "{node}");
+        }
+        for other in [
+            "raftsman kafka-console-consumer --topic server",
+            "raftsman --log-level warn cluster --dir server",
+            "raftsman help kafka-server-start",
+            "kafka-run-class.sh TopicCommand --topic server",
+            "/usr/bin/server",
+            "raftsman",
+            "raftsman health",
+            "raftsman cluster",
+            "java kafka.Kafka server",
+            "vim server",
+        ] {
             assert_eq!(read(other), None, "{other}");
         }
     }

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use raftsman_config::{process_environment, read_text};
+use raftsman_config::{VoterAddress, process_environment, read_text};
 use raftsman_sasl::InitialUser;
-use raftsman_server::{ServerConfig, store_initial_users};
+use raftsman_server::{ServerConfig, store_initial_controllers, store_initial_users};
 use raftsman_settings::syntax::properties;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::features::{print_dependencies, print_mapping};
@@ -18,8 +18,8 @@ use raftsman_types::Uuid;
 /// The commands of kafka-storage.sh.
 #[derive(Debug, Clone, Subcommand)]
 pub enum StorageCommand {
-    /// Set a new cluster's initial SCRAM users, with --config FILE --add-scram USER. Nodes format
-    /// empty directories automatically at startup.
+    /// With --config FILE, set a new cluster's initial controllers (--standalone, --initial-controllers)
+    /// or SCRAM users (--add-scram). Nodes format empty directories automatically at startup.
     Format(FormatArguments),
     /// Show a node's log directories and their metadata.
     Info {
@@ -62,7 +62,9 @@ pub struct StorageArguments {
 pub fn run(arguments: &StorageArguments) -> Result<ExitCode, Failure> {
     match &arguments.command {
         StorageCommand::Format(FormatArguments { rest }) => {
+            let has_controllers = set_initial_controllers(rest)?;
             match values_of(rest, "--add-scram", "-S")?.as_slice() {
+                [] if has_controllers => {}
                 [] => complain!("Nothing to format: the node formats its directories automatically at startup."),
                 users => add_initial_users(values_of(rest, "--config", "-c")?.last().map(Path::new), users)?,
             }
@@ -100,6 +102,64 @@ fn values_of<'a>(words: &'a [String], long: &str, short: &str) -> Result<Vec<&'a
     Ok(values)
 }
 
+/// Applies `--standalone` or `--initial-controllers`. Returns whether anything was stored.
+fn set_initial_controllers(words: &[String]) -> Result<bool, Failure> {
+    let has = |flags: [&str; 2]| words.iter().any(|word| flags.contains(&word.as_str()));
+    let (is_standalone, list) = (has(["--standalone", "-s"]), values_of(words, "--initial-controllers", "-I")?.pop());
+    let flag = match (is_standalone, list, has(["--no-initial-controllers", "-N"])) {
+        (false, None, _) => return Ok(false),
+        (true, None, false) => "--standalone",
+        (false, Some(_), false) => "--initial-controllers",
+        _ => {
+            let flags = "--standalone, --initial-controllers and --no-initial-controllers";
+            return Err(Failure::Usage(format!("{flags} are mutually exclusive")));
+        }
+    };
+    let path = values_of(words, "--config", "-c")?.pop();
+    let (config, _) = ServerConfig::load(path.map(Path::new), &[], process_environment())?;
+    let (node_id, own) = (config.node_id, config.listeners.controller_advertised.as_ref());
+    let controllers = match list {
+        Some(list) => parse_controllers(list)?,
+        None => own.iter().map(|own| VoterAddress { node_id, host: own.host.clone(), port: own.port }).collect(),
+    };
+    if !config.roles.controller || controllers.iter().all(|controller| controller.node_id != node_id) {
+        complain!("WARN {flag} has no effect: node {node_id} is not an initial controller, so it joins the cluster");
+        return Ok(false);
+    }
+    if !config.voters.is_empty() {
+        if config.voters.len().max(controllers.len()) > 1 {
+            complain!(
+                "WARN {flag} has no effect unless controller.quorum.bootstrap.servers lists the controllers and \
+                 controller.quorum.voters is unset"
+            );
+        }
+        return Ok(false);
+    }
+    let directory = &config.metadata_log_dir;
+    let stored = store_initial_controllers(directory, &controllers);
+    let stored = stored.map_err(Failure::system(format!("cannot write to {}", directory.display())))?;
+    say!("Stored the initial controllers in {}. They form the cluster, unless it exists already.", stored.display());
+    Ok(true)
+}
+
+/// Parses a list of `id@host:port:directory-id`. Directory IDs are optional, because nodes generate their own.
+fn parse_controllers(list: &str) -> Result<Vec<VoterAddress>, Failure> {
+    let mut controllers: Vec<VoterAddress> = Vec::new();
+    for entry in list.split(',').map(str::trim) {
+        let invalid = |why| Failure::Usage(format!("--initial-controllers: {entry:?} {why}"));
+        let parsed = VoterAddress::parse(entry).or_else(|| VoterAddress::parse(entry.rsplit_once(':')?.0));
+        let parsed = parsed.ok_or_else(|| invalid("is not id@host:port:directory-id"))?;
+        if controllers
+            .iter()
+            .any(|it| it.node_id == parsed.node_id || (&it.host, it.port) == (&parsed.host, parsed.port))
+        {
+            return Err(invalid("repeats an ID or an address"));
+        }
+        controllers.push(parsed);
+    }
+    Ok(controllers)
+}
+
 fn add_initial_users(config: Option<&Path>, texts: &[&str]) -> Result<(), Failure> {
     let users = InitialUser::parse_all(&texts.join(" "), &mut rand::rng());
     let users = users.map_err(|why| Failure::Usage(format!("--add-scram: {why}")))?;
@@ -121,7 +181,7 @@ fn add_initial_users(config: Option<&Path>, texts: &[&str]) -> Result<(), Failur
 
 /// The flags of `format` that have an effect in Kafka but none here.
 fn flags_without_effect(words: &[String]) -> Vec<&str> {
-    const FLAGS: [&str; 6] = ["--feature", "-f", "--release-version", "-r", "--initial-controllers", "-I"];
+    const FLAGS: [&str; 4] = ["--feature", "-f", "--release-version", "-r"];
     words.iter().filter_map(|word| word.split('=').next()).filter(|flag| FLAGS.contains(flag)).collect()
 }
 
@@ -178,6 +238,16 @@ mod tests {
             .map(str::to_owned);
         assert_eq!(values_of(&words, "--add-scram", "-S").unwrap(), ["a=1", "b=2", "c", "d"]);
         assert!(values_of(&words, "--config", "-c").is_err());
+    }
+
+    #[test]
+    fn initial_controllers_have_optional_directory_ids() {
+        let parsed = parse_controllers("1@a:9093:b3BlcmF0b3ItY2x1c3Rlcg, 2@[::1]:9094").unwrap();
+        let parsed: Vec<_> = parsed.iter().map(|it| (it.node_id, it.host.as_str(), it.port)).collect();
+        assert_eq!(parsed, [(1, "a", 9093), (2, "::1", 9094)]);
+        for invalid in ["", "a:9093", "1@a", "1@a:1,1@b:1", "1@a:1,2@a:1"] {
+            assert!(parse_controllers(invalid).is_err(), "{invalid}");
+        }
     }
 
     #[test]

@@ -44,7 +44,7 @@ pub fn run(arguments: &TakeoverArguments, log_level: Option<&str>) -> Result<Exi
         return Ok(if report.has_obstacles() { ExitCode::FAILURE } else { ExitCode::SUCCESS });
     }
     let (config, _) = loaded?;
-    let _ends_at_signals = crate::server::EndAtSignals::begin()?;
+    raftsman_tools::signals::install()?;
     let release =
         takeover::give_back(&config, arguments.newer_kafka).map_err(|error| Failure::Said(error.to_string()))?;
     let kafka = release.map_or_else(|| "Kafka".to_owned(), |release| format!("Kafka {release} or later"));

@@ -2,11 +2,14 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use raftsman_net::runtime::boxed;
 use raftsman_net::{ExchangeError, PipelinedExchange, ServedVersions};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::{ApiKey, Message, Request, Str};
 use raftsman_types::ErrorCode;
+use tokio::sync::oneshot;
 
+use crate::retry::LONG_WAIT;
 use crate::throttle::Throttle;
 use crate::{ClientError, ClientOptions};
 
@@ -22,6 +25,7 @@ pub struct Connection {
     exchange: PipelinedExchange,
     versions: ServedVersions,
     throttle: Throttle,
+    on_long_wait: Option<fn(&str)>,
 }
 
 impl Connection {
@@ -55,6 +59,7 @@ impl Connection {
             exchange,
             versions: ServedVersions::default(),
             throttle: Throttle::new(options.api_timeout),
+            on_long_wait: options.on_long_wait,
         };
         connection.versions = connection.ask_versions(options.connect_timeout).await?;
         Ok(connection)
@@ -126,9 +131,25 @@ impl Connection {
     ) -> Result<R::Response, ClientError> {
         let version = self.version_of::<R>(highest)?;
         self.throttle.wait().await;
+        let _pending = self.report_if_slow(R::KEY);
         let response = self.exchange.ask(request, version, timeout).await.map_err(|error| self.error(error))?;
         self.throttle.note(response.throttle_time_ms());
         Ok(response)
+    }
+
+    /// Reports a long wait, unless the result is dropped first. Leaves out the data path, where
+    /// requests are frequent or wait on purpose.
+    fn report_if_slow(&self, key: ApiKey) -> Option<oneshot::Sender<()>> {
+        let report =
+            self.on_long_wait.filter(|_| !matches!(key, ApiKey::Produce | ApiKey::Fetch | ApiKey::ShareFetch))?;
+        let (pending, done) = oneshot::channel();
+        let address = self.address.clone();
+        tokio::spawn(boxed(async move {
+            if tokio::time::timeout(LONG_WAIT, done).await.is_err() {
+                report(&format!("{address} has not responded to the {} request", key.name()));
+            }
+        }));
+        Some(pending)
     }
 
     /// Sends a request that the server does not answer (Produce with acks=0).

@@ -26,6 +26,8 @@ pub struct ClientOptions {
     pub metadata_max_age: Duration,
     /// Whether asking for an unknown topic's metadata may create it (`allow.auto.create.topics`).
     pub allow_auto_topic_creation: bool,
+    /// Receives the reason when a call has been waiting for several seconds. It may be called often.
+    pub on_long_wait: Option<fn(&str)>,
 }
 
 impl Default for ClientOptions {
@@ -41,6 +43,7 @@ impl Default for ClientOptions {
             retry_backoff_max: Duration::from_millis(200),
             metadata_max_age: Duration::from_secs(300),
             allow_auto_topic_creation: false,
+            on_long_wait: None,
         }
     }
 }

@@ -5,6 +5,9 @@ use tokio::time::Instant;
 
 use crate::{ClientError, ClientOptions};
 
+/// How long a call waits before [`ClientOptions::on_long_wait`] is called.
+pub(crate) const LONG_WAIT: Duration = Duration::from_secs(5);
+
 /// The pauses between the tries of one call, and when it gives up.
 #[derive(Debug)]
 pub(crate) struct Retry {
@@ -12,6 +15,7 @@ pub(crate) struct Retry {
     deadline: Instant,
     next: Duration,
     backoff: Backoff,
+    on_long_wait: Option<fn(&str)>,
 }
 
 impl Retry {
@@ -19,7 +23,13 @@ impl Retry {
     pub fn new(options: &ClientOptions, timeout: Duration) -> Retry {
         let started = Instant::now();
         let backoff = Backoff { initial: options.retry_backoff, max: options.retry_backoff_max };
-        Retry { started, deadline: started + timeout, next: backoff.initial, backoff }
+        Retry {
+            started,
+            deadline: started + timeout,
+            next: backoff.initial,
+            backoff,
+            on_long_wait: options.on_long_wait,
+        }
     }
 
     /// When the call gives up.
@@ -40,6 +50,9 @@ impl Retry {
         if self.is_over() {
             let ms = self.started.elapsed().as_millis();
             return Err(ClientError::TimedOut { ms, what: why() });
+        }
+        if let Some(report) = self.on_long_wait.filter(|_| self.started.elapsed() >= LONG_WAIT) {
+            report(&why());
         }
         tokio::time::sleep_until((Instant::now() + self.next).min(self.deadline)).await;
         self.next = self.backoff.after(self.next);

@@ -2,20 +2,25 @@
 //! unregister`.
 
 use raftsman_client::{Client, Metadata};
-use raftsman_types::listed_of;
+use raftsman_types::{Uuid, listed_of};
 
 /// A warning if the broker is also a voter of the metadata quorum, or if that is unknown.
 pub async fn vote_warning(client: &Client, id: i32, servers: &str) -> Option<String> {
-    let voters: Vec<i32> = match client.describe_quorum().await {
-        Ok(quorum) => quorum.voters.iter().map(|voter| voter.node_id).collect(),
+    let voters = match client.describe_quorum().await {
+        Ok(quorum) => quorum.voters,
         Err(error) => return Some(format!("Whether node {id} is also a voter of the quorum is unknown: {error}")),
     };
     let flag = if client.options().at_controllers { "--bootstrap-controller" } else { "--bootstrap-server" };
-    voters.contains(&id).then(|| describe_vote(id, voters.len(), &format!("{flag} {servers}")))
+    // The voters of a static quorum have no directory IDs (KIP-853).
+    let is_static = voters.iter().find(|voter| voter.node_id == id)?.directory_id == Uuid::ZERO;
+    Some(describe_vote(id, voters.len(), is_static, &format!("{flag} {servers}")))
 }
 
-fn describe_vote(id: i32, voters: usize, cluster: &str) -> String {
-    let remove = format!("raftsman kafka-metadata-quorum {cluster} remove-controller --controller-id {id}");
+fn describe_vote(id: i32, voters: usize, is_static: bool, cluster: &str) -> String {
+    let remove = match is_static {
+        true => "delete it from controller.quorum.voters on the other nodes, and restart them one by one".to_owned(),
+        false => format!("raftsman kafka-metadata-quorum {cluster} remove-controller --controller-id {id}"),
+    };
     let consequence = match (voters - 1).checked_sub(voters / 2 + 1) {
         None => "the quorum has no majority, and no leader can be elected".to_owned(),
         Some(0) => "one more failure of a controller stops the quorum".to_owned(),
@@ -25,8 +30,7 @@ fn describe_vote(id: i32, voters: usize, cluster: &str) -> String {
         1 => format!("Node {id} is also the only voter of the quorum. Add another controller before it stops."),
         _ => format!(
             "Node {id} is also one of {voters} voters of the quorum, and stays one. While it is\n\
-             stopped, {consequence}. For a static quorum, see docs/quorum-changes.md.\n\
-             To remove it from a dynamic quorum:\n  \
+             stopped, {consequence}. To remove it from the quorum:\n  \
              {remove}"
         ),
     }
@@ -65,7 +69,14 @@ mod tests {
     #[test]
     fn what_a_stopped_voter_costs() {
         for (voters, words) in [(1, "only voter"), (2, "no majority"), (3, "one more failure"), (5, "only 1 more")] {
-            assert!(describe_vote(3, voters, "").contains(words), "{voters}");
+            assert!(describe_vote(3, voters, false, "").contains(words), "{voters}");
         }
+    }
+
+    #[test]
+    fn remove_controller_is_suggested_only_for_a_dynamic_quorum() {
+        let [listed, dynamic] = [true, false].map(|is_static| describe_vote(3, 3, is_static, ""));
+        assert!(listed.contains("controller.quorum.voters") && !listed.contains("remove-controller"), "{listed}");
+        assert!(dynamic.contains("remove-controller --controller-id 3"), "{dynamic}");
     }
 }

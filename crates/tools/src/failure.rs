@@ -57,11 +57,11 @@ fn similar_topic_setting(name: &str) -> Option<&'static str> {
 fn unreachable(servers: &str, cause: &str) -> String {
     let cause = cause.strip_prefix(&format!("connection to {servers}: ")).unwrap_or(cause);
     // A node has answered, and the cause says what to do.
-    if ["TLS", "certificate"].iter().any(|word| cause.contains(word)) {
+    if is_tls_failure(cause) {
         return format!("cannot connect to {servers}: {cause}");
     }
     let is_here = |server: &str| ["localhost:", "127.", "[::1]"].iter().any(|host| server.starts_with(host));
-    let hint = if cause.contains("lookup address") {
+    let hint = if is_unknown_host(cause) {
         "the host name cannot be resolved; a container's name resolves only within its network"
     } else if servers.split(',').any(is_here) {
         "does a node run there? `raftsman server` starts one; in a container, localhost is the container itself"
@@ -69,6 +69,14 @@ fn unreachable(servers: &str, cause: &str) -> String {
         "does a node run there, and is it the port of its listener for clients?"
     };
     format!("cannot connect to {servers}: {cause}; {hint}")
+}
+
+pub(crate) fn is_tls_failure(cause: &str) -> bool {
+    ["TLS", "certificate", "fatal alert"].iter().any(|word| cause.contains(word))
+}
+
+pub(crate) fn is_unknown_host(cause: &str) -> bool {
+    cause.contains("lookup address")
 }
 
 impl Failure {

@@ -2,9 +2,11 @@
 
 use std::process::Command;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, raftsman_binary};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, raftsman_binary, wait_until_some};
 
-use super::{TOPIC, create_topic, produce, produce_much, run, run_commands_of, stop, values, wait_for_output};
+use super::{
+    TOPIC, create_topic, produce, produce_much, run, run_commands_of, stop, values, wait_for_health, wait_for_output,
+};
 
 /// Writes the plan that the page calls `moves.json`, and returns its path.
 fn plan(cluster: &ProcessCluster, places: &str) -> String {
@@ -117,4 +119,26 @@ fn a_node_that_is_taken_off_the_lists_stops_being_a_controller() {
     assert!(cluster.node(3).stop(PATIENCE).is_some());
     cluster.tools().create_topic("later", 1, 2);
     produce(&cluster, "a");
+}
+
+#[test]
+#[ignore = "long: three restarts and a change of the voters"]
+fn an_active_controller_that_is_taken_off_the_lists_stays_an_observer() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &[("controller.quorum.fetch.timeout.ms", "6000")]));
+    wait_for_health(&cluster.nodes[0], true, &["3 of 3 voters"]);
+    let active = wait_until_some("an active controller", PATIENCE, || cluster.tools().active_controller().ok());
+    let voters = cluster.nodes[0].setting("controller.quorum.voters").expect("they are listed").to_owned();
+    let others: Vec<&str> = voters.split(',').filter(|voter| !voter.starts_with(&format!("{active}@"))).collect();
+    for id in (1..=3).filter(|id| *id != active) {
+        stop(&mut cluster, id);
+        cluster.node(id).set("controller.quorum.voters", &others.join(","));
+        cluster.node(id).start();
+        wait_for_health(cluster.node(id), true, &[]);
+    }
+    cluster.node(active).wait_for_line(&["quorum role is observer"]);
+    cluster.node(active % 3 + 1).restart();
+    wait_for_health(cluster.node(active), true, &["2 of 2 voters"]);
+    assert_eq!(cluster.node(active).lines_with(&["quorum role is voter"]).len(), 1);
+    stop(&mut cluster, active);
+    cluster.tools().create_topic("later", 1, 2);
 }

@@ -14,13 +14,19 @@
 //! | troubleshooting | `cluster::{mistakes, formation, identity, full_disk, failed_directories}`, `disk_faults` |
 
 mod changes;
+mod growth;
+mod health;
 mod repairs;
 mod restarts;
+mod signals;
 
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use raftsman_testkit::{PATIENCE, ProcessCluster, raftsman_binary, read_log, repository, wait_until, wait_until_some};
+use raftsman_testkit::{
+    PATIENCE, ProcessCluster, ProcessNode, RunningCommand, raftsman_binary, read_log, repository, wait_until,
+    wait_until_some,
+};
 
 const TOPIC: &str = "orders";
 
@@ -93,4 +99,21 @@ fn values(cluster: &ProcessCluster) -> Vec<String> {
 
 fn stop(cluster: &mut ProcessCluster, id: i32) {
     assert!(cluster.node(id).stop(PATIENCE).is_some_and(|status| status.success()), "node {id} stops in order");
+}
+
+/// Starts a tool that connects to one node.
+fn start_tool(node: &ProcessNode, line: &str, prepare: impl FnOnce(&mut Command)) -> RunningCommand {
+    let line = format!("{line} --bootstrap-server {}", node.client_address);
+    RunningCommand::start(&line.split_whitespace().collect::<Vec<_>>(), prepare)
+}
+
+/// Waits until `raftsman health` at a node has this result and prints all these texts. Returns its output.
+#[track_caller]
+fn wait_for_health(node: &ProcessNode, is_ok: bool, texts: &[&str]) -> String {
+    wait_until_some(&format!("health to print {texts:?}"), PATIENCE, || {
+        let mut health = start_tool(node, "health", |_| ());
+        let (status, output) = (health.wait(PATIENCE), health.output());
+        eprintln!("{output}");
+        (status.success() == is_ok && texts.iter().all(|text| output.contains(text))).then_some(output)
+    })
 }

@@ -18,6 +18,14 @@ pub struct BalanceArguments {
     /// replicas, until cordoned.log.dirs is removed from their settings.
     #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = broker_id)]
     pub drain: Vec<i32>,
+    /// Instead of rebalancing, add replicas to partitions that have fewer than this number. Never
+    /// removes replicas.
+    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["drain", "cancel"])]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..))]
+    pub min_replication_factor: Option<u16>,
+    /// With --min-replication-factor: comma-separated topics. Defaults to all, including internal topics.
+    #[arg(long, value_name = "TOPICS", value_delimiter = ',', requires = "min_replication_factor")]
+    pub only_topics: Vec<String>,
     /// With --execute: replication throttle per broker in bytes per second, such as 50000000 or
     /// 50MB.
     #[arg(long, value_name = "BYTES", value_parser = rate)]

@@ -6,7 +6,7 @@ use raftsman_balancer::{Plan, Reason, plan};
 use raftsman_client::{Client, ElectionType};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{complain, count, say};
-use raftsman_types::{BrokerId, TopicPartition};
+use raftsman_types::{BrokerId, TopicPartition, listed};
 
 use super::BalanceArguments;
 use super::drain;
@@ -74,6 +74,15 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
 
 /// Says how the cluster is now, and how brokers that are empty leave it.
 fn finish(survey: &ClusterSnapshot, planned: &Plan, arguments: &BalanceArguments, servers: &str) -> ExitCode {
+    if let Some((factor, partitions)) = &survey.below_factor {
+        if partitions.is_empty() {
+            say!("\nAll selected partitions have at least {}.", count(*factor, "replica"));
+            return ExitCode::SUCCESS;
+        }
+        let named = listed(partitions.iter().map(|at| &survey.partitions[*at]), 10);
+        say!("\nFewer than {factor} replicas, for lack of a leader or of an available broker with disk space: {named}");
+        return ExitCode::FAILURE;
+    }
     let mut code = ExitCode::SUCCESS;
     if plan(&survey.cluster).moves.iter().any(|moved| survey.leaderless.contains(&moved.partition)) {
         say!("\nThe cluster is balanced, except for partitions without a leader.");

@@ -3,7 +3,7 @@ use std::time::Duration;
 use raftsman_net::runtime::boxed;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::complain;
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use raftsman_tools::signals::EndSignals;
 use tokio::sync::watch;
 
 /// The exit code of a program that Ctrl-C ended.
@@ -21,16 +21,15 @@ impl Interrupt {
     /// # Errors
     /// The system refuses.
     pub fn watch() -> Result<Interrupt, Failure> {
-        let listen = |kind| signal(kind).map_err(Failure::system("cannot listen for signals"));
-        let mut signals = [listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?];
+        let mut signals = EndSignals::listen_without_timeout()?;
         let (sender, asked) = watch::channel(false);
         tokio::spawn(boxed(async move {
-            next(&mut signals).await;
-            complain!("\nStopping: cancelling ongoing moves. Press Ctrl-C again to leave them running.");
+            signals.received().await;
+            complain!(
+                "\nStopping: cancelling ongoing moves. Press Ctrl-C again to leave them running with their throttles, \
+                 until `raftsman balance --cancel`."
+            );
             sender.send_replace(true);
-            next(&mut signals).await;
-            complain!("Moves continue with their throttles: `raftsman balance --cancel` cancels them.");
-            std::process::exit(i32::from(INTERRUPTED));
         }));
         Ok(Interrupt { asked })
     }
@@ -41,14 +40,7 @@ impl Interrupt {
 
     /// Waits this long, or until the user wants to stop.
     pub async fn pause(&mut self, time: Duration) {
-        // The sender is dropped only when the process ends.
+        // The sender is dropped only after it has sent the request.
         let _ = tokio::time::timeout(time, self.asked.wait_for(|asked| *asked)).await;
-    }
-}
-
-async fn next([interrupted, terminated]: &mut [Signal; 2]) {
-    tokio::select! {
-        _ = interrupted.recv() => {}
-        _ = terminated.recv() => {}
     }
 }

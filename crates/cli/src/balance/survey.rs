@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::future::join_all;
-use raftsman_balancer::{Broker, BrokerAvailability, Cluster, MOST_BYTES, Partition, Plan, Space, plan};
+use raftsman_balancer::{Broker, BrokerAvailability, Cluster, MOST_BYTES, Partition, Plan, Space, add_replicas, plan};
 use raftsman_client::{
     Client, ClientError, ConfigResource, Disk, Metadata, Reassignment, RegisteredBroker, ResourceKind,
 };
@@ -30,6 +30,8 @@ pub struct ClusterSnapshot {
     pub disks: BTreeMap<BrokerId, Space>,
     /// How full disks may get, in percent.
     pub max_disk_usage: u64,
+    /// `--min-replication-factor`, and the positions of the selected partitions with fewer replicas.
+    pub below_factor: Option<(usize, Vec<usize>)>,
 }
 
 impl ClusterSnapshot {
@@ -58,12 +60,33 @@ impl ClusterSnapshot {
             Some(percent) => percent,
             None => max_disk_usage(client).await?,
         };
-        survey(&metadata, &registered, moving, &disks, (max_disk_usage, &arguments.drain))
+        let mut found = survey(&metadata, &registered, moving, &disks, (max_disk_usage, &arguments.drain))?;
+        if let Some(factor) = arguments.min_replication_factor.map(usize::from) {
+            found.below_factor = Some((factor, found.partitions_below(factor, &arguments.only_topics)?));
+        }
+        Ok(found)
+    }
+
+    fn partitions_below(&self, factor: usize, topics: &[String]) -> Result<Vec<usize>, Failure> {
+        if factor > self.cluster.brokers.len() {
+            let brokers = count(self.cluster.brokers.len(), "broker");
+            return Err(Failure::Said(format!("--min-replication-factor {factor}: the cluster has only {brokers}")));
+        }
+        let topics: BTreeSet<&str> = topics.iter().map(|topic| topic.trim()).collect();
+        if let Some(unknown) = topics.iter().find(|topic| self.partitions.iter().all(|at| *at.topic != ***topic)) {
+            return Err(Failure::Said(format!("--only-topics: there is no topic {unknown:?}")));
+        }
+        let selected =
+            (0..self.partitions.len()).filter(|at| topics.is_empty() || topics.contains(&*self.partitions[*at].topic));
+        Ok(selected.filter(|at| self.cluster.partitions[*at].replicas.len() < factor).collect())
     }
 
     /// What has to move and can.
     pub fn plan(&self) -> Plan {
-        let mut planned = plan(&self.cluster);
+        let mut planned = match &self.below_factor {
+            Some((factor, partitions)) => add_replicas(&self.cluster, partitions, *factor),
+            None => plan(&self.cluster),
+        };
         let all = planned.moves.len();
         planned.moves.retain(|moved| !self.leaderless.contains(&moved.partition));
         if planned.moves.len() < all {

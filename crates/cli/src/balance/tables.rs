@@ -140,6 +140,7 @@ fn moves(survey: &ClusterSnapshot, moves: &[Move]) -> Table {
                 let first = |replicas: &[BrokerId]| replicas.first().map(ToString::to_string).unwrap_or_default();
                 (first(&partition.replicas), first(&moved.replicas), "-".to_owned())
             }
+            Reason::ReplicationFactor => ("-".to_owned(), list(&came), size(partition.bytes)),
             _ => (list(&left), list(&came), size(partition.bytes)),
         };
         table.push([survey.partitions[moved.partition].to_string(), from, to, bytes, why(moved.reason).to_owned()]);
@@ -149,6 +150,7 @@ fn moves(survey: &ClusterSnapshot, moves: &[Move]) -> Table {
 
 fn why(reason: Reason) -> &'static str {
     match reason {
+        Reason::ReplicationFactor => "too few replicas",
         Reason::Drain => "the broker leaves",
         Reason::Racks => "replicas share a rack",
         Reason::Disk => "the disk is too full",

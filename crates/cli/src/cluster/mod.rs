@@ -14,6 +14,7 @@ mod ports;
 mod readiness;
 mod supervisor;
 
+use std::fs::{File, TryLockError};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -90,8 +91,9 @@ fn fail(error: &str) -> ExitCode {
 }
 
 async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
-    let mut end = EndSignals::listen().map_err(|error| format!("cannot listen to signals: {error}"))?;
+    let mut end = EndSignals::listen_without_timeout().map_err(|error| error.to_string())?;
     check_directory(&arguments.dir, usize::from(arguments.nodes))?;
+    let _lock = lock_directory(arguments)?;
     closed::check_kind(&arguments.dir, arguments.secure)?;
     let mut layouts = lay_out(places(arguments), &arguments.overrides);
     let security = if arguments.secure {
@@ -131,7 +133,7 @@ async fn run_nodes(
     }
     let controller = tokio::select! {
         ready = wait_until_ready(nodes, security, READY_WITHIN) => ready?,
-        () = end.received() => return Ok(()),
+        _ = end.received() => return Ok(()),
     };
     let shown: Vec<guide::NodeSummary> = nodes
         .iter()
@@ -229,6 +231,22 @@ fn check_directory(directory: &Path, nodes: usize) -> Result<(), String> {
     Ok(())
 }
 
+/// Keeps a second `raftsman cluster` from overwriting the process IDs, logs and credentials of this one.
+fn lock_directory(arguments: &Arguments) -> Result<File, String> {
+    let (directory, port) = (arguments.dir.display(), arguments.base_port);
+    let unusable = |error: std::io::Error| format!("{directory}: {error}; choose a writable directory with --dir");
+    std::fs::create_dir_all(&arguments.dir).map_err(unusable)?;
+    let file = File::create(arguments.dir.join(".cluster.lock")).map_err(unusable)?;
+    match file.try_lock() {
+        Ok(()) => Ok(file),
+        Err(TryLockError::Error(error)) => Err(unusable(error)),
+        Err(TryLockError::WouldBlock) => Err(format!(
+            "another `raftsman cluster` is already running in {directory}: use that cluster or stop it. A second \
+             cluster needs its own --dir, and its own --base-port if {port} is in use"
+        )),
+    }
+}
+
 /// Checks the settings here, so that errors do not appear only in the nodes' logs.
 fn check_settings(layouts: &[NodeLayout], overrides: &[(String, String)]) -> Result<(), String> {
     let Some(first) = layouts.first() else { return Ok(()) };
@@ -251,6 +269,22 @@ mod tests {
         assert_eq!(places[1].clients, "127.0.0.1:9093".parse().unwrap());
         assert_eq!(places[1].controller, "127.0.0.1:10093".parse().unwrap());
         assert_eq!(places[1].directory, PathBuf::from("d/node-2"));
+    }
+
+    #[test]
+    fn a_directory_is_used_by_one_cluster_at_a_time() {
+        let home = tempfile::tempdir().unwrap();
+        let at = |base_port| Arguments {
+            nodes: 3,
+            dir: home.path().join("d"),
+            base_port,
+            overrides: Vec::new(),
+            secure: false,
+        };
+        let first = lock_directory(&at(9092)).unwrap();
+        assert!(lock_directory(&at(19_092)).unwrap_err().contains("already running"));
+        drop(first);
+        lock_directory(&at(19_092)).unwrap();
     }
 
     #[test]

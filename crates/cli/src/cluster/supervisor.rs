@@ -3,6 +3,7 @@ use std::time::Duration;
 
 use raftsman_tools::output::say;
 use raftsman_tools::signals::EndSignals;
+use raftsman_types::Backoff;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::Instant;
 
@@ -10,23 +11,19 @@ use super::node::Node;
 
 /// The delay before a node is restarted: long enough to watch the others continue.
 pub const RESTART_AFTER: Duration = Duration::from_secs(3);
-/// The longest delay for a node that keeps ending.
-const RESTART_AFTER_AT_MOST: Duration = Duration::from_secs(30);
+/// The delays for a node that keeps ending.
+const RESTART_BACKOFF: Backoff = Backoff { initial: RESTART_AFTER, max: Duration::from_secs(30) };
 /// A node that ran for this long had no trouble starting.
 const RAN_WELL: Duration = Duration::from_secs(30);
 /// How long nodes may take to hand over their work before they are killed.
 const STOPPING: Duration = Duration::from_secs(10);
 
-/// The delay before restarting a node that has ended this many times soon after its start.
-fn restart_delay(short_runs: u32) -> Duration {
-    RESTART_AFTER.saturating_mul(2_u32.saturating_pow(short_runs)).min(RESTART_AFTER_AT_MOST)
-}
-
 /// A node with what it takes to start it again.
 struct Supervised<'a> {
     node: &'a mut Node,
     started: Instant,
-    short_runs: u32,
+    /// The delay before the last restart.
+    delay: Duration,
     start_at: Option<Instant>,
 }
 
@@ -35,10 +32,9 @@ impl Supervised<'_> {
     fn tend(&mut self, now: Instant) -> std::io::Result<()> {
         let process_id = self.node.process_id();
         if let Some(status) = self.node.take_exit()? {
-            self.short_runs = if now - self.started < RAN_WELL { self.short_runs + 1 } else { 0 };
-            let delay = restart_delay(self.short_runs.saturating_sub(1));
-            self.start_at = Some(now + delay);
-            say!("{}", farewell(self.node, process_id, status, delay));
+            self.delay = if now - self.started < RAN_WELL { RESTART_BACKOFF.after(self.delay) } else { RESTART_AFTER };
+            self.start_at = Some(now + self.delay);
+            say!("{}", farewell(self.node, process_id, status, self.delay));
         }
         if self.start_at.is_some_and(|at| at <= now) {
             self.start_at = None;
@@ -49,10 +45,9 @@ impl Supervised<'_> {
                     say!("node {} is started again: pid {process_id}", self.node.id());
                 }
                 Err(error) => {
-                    self.short_runs += 1;
-                    let delay = restart_delay(self.short_runs);
-                    self.start_at = Some(now + delay);
-                    say!("{error}; next try in {} s", delay.as_secs());
+                    self.delay = RESTART_BACKOFF.after(self.delay);
+                    self.start_at = Some(now + self.delay);
+                    say!("{error}; next try in {} s", self.delay.as_secs());
                 }
             }
         }
@@ -75,7 +70,7 @@ pub async fn supervise(nodes: &mut [Node], end: &mut EndSignals) -> std::io::Res
     let mut child_ended = signal(SignalKind::child())?;
     let started = Instant::now();
     let mut all: Vec<Supervised<'_>> =
-        nodes.iter_mut().map(|node| Supervised { node, started, short_runs: 0, start_at: None }).collect();
+        nodes.iter_mut().map(|node| Supervised { node, started, delay: Duration::ZERO, start_at: None }).collect();
     loop {
         let now = Instant::now();
         for supervised in &mut all {
@@ -84,7 +79,7 @@ pub async fn supervise(nodes: &mut [Node], end: &mut EndSignals) -> std::io::Res
         let next = all.iter().filter_map(|supervised| supervised.start_at).min();
         let next = next.unwrap_or_else(|| now + Duration::from_secs(3600));
         tokio::select! {
-            () = end.received() => return Ok(()),
+            _ = end.received() => return Ok(()),
             _ = child_ended.recv() => (),
             () = tokio::time::sleep_until(next) => (),
         }
@@ -112,15 +107,4 @@ pub async fn stop(nodes: &mut [Node]) -> std::io::Result<Vec<i32>> {
         }
     }
     Ok(killed)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_node_that_keeps_ending_stays_away_for_longer_but_not_for_ever() {
-        let seconds: Vec<u64> = [0, 1, 2, 3, 4, 1_000].map(|runs| restart_delay(runs).as_secs()).to_vec();
-        assert_eq!(seconds, [3, 6, 12, 24, 30, 30]);
-    }
 }

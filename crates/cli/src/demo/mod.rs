@@ -95,7 +95,7 @@ enum Ending {
 
 /// Plays the demo and clears up after it.
 async fn play(plan: DemoOptions) -> Result<Ending, String> {
-    let mut end = EndSignals::listen().map_err(|error| format!("cannot listen to signals: {error}"))?;
+    let mut end = EndSignals::listen_without_timeout().map_err(|error| error.to_string())?;
     let failed = |error: std::io::Error| format!("no place for the nodes: {error}");
     let mut scratch = Scratch::make().map_err(failed)?;
     // The demo's own client dials a node that is back at once, so leadership may come back at once as well.
@@ -107,7 +107,7 @@ async fn play(plan: DemoOptions) -> Result<Ending, String> {
     let mut story = Story::new(plan, nodes, screen);
     let played = tokio::select! {
         played = story.play() => Some(played),
-        () = end.received() => None,
+        _ = end.received() => None,
     };
     // The nodes die before their data goes.
     story.kill_all().await.map_err(|error| format!("the nodes cannot be killed: {error}"))?;

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use raftsman_client::{BrokerAddress, Client, ClientError, Metadata, PartitionMetadata};
-use raftsman_net::{Security, connect};
 use raftsman_settings::topic;
 use raftsman_types::TopicPartition;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
+
+use super::nodes::is_reachable;
 
 #[derive(Debug, Default)]
 pub struct Leaders {
@@ -20,11 +21,7 @@ pub struct Leaders {
 
 /// Asks each leader for an offset of each of its partitions.
 pub async fn ask(client: &Client, metadata: &Metadata, deadline: Instant) -> Leaders {
-    let accepts = async |broker: &BrokerAddress| {
-        let connected = connect(&broker.host, broker.port, &Security::Plaintext);
-        timeout(client.options().connect_timeout, connected).await.is_ok_and(|stream| stream.is_ok())
-    };
-    let accepted = join_all(metadata.brokers.values().map(accepts)).await;
+    let accepted = join_all(metadata.brokers.values().map(|b| is_reachable(client, &b.host, b.port))).await;
     let unreachable: Vec<&BrokerAddress> =
         metadata.brokers.values().zip(accepted).filter(|(_, accepts)| !accepts).map(|(broker, _)| broker).collect();
     let can_ask = |p: &&PartitionMetadata| p.leader.is_some_and(|id| unreachable.iter().all(|b| b.node_id != id));
@@ -37,16 +34,14 @@ pub async fn ask(client: &Client, metadata: &Metadata, deadline: Instant) -> Lea
     }
 }
 
-/// How many brokers may fail while every partition still takes records with `acks=all`. `None` if
-/// `min.insync.replicas` of the topics cannot be read.
-pub async fn spare_replicas(client: &Client, metadata: &Metadata, deadline: Instant) -> Option<usize> {
+/// `min.insync.replicas` by topic, if it can be read.
+pub async fn min_in_sync(client: &Client, metadata: &Metadata, deadline: Instant) -> Option<BTreeMap<String, String>> {
     let names: Vec<&str> = metadata.topics.keys().map(|name| &**name).collect();
-    let least =
-        timeout_at(deadline, client.topic_config(&names, topic::MIN_INSYNC_REPLICAS.name())).await.ok()?.ok()?;
-    least_spare(metadata, &least)
+    timeout_at(deadline, client.topic_config(&names, topic::MIN_INSYNC_REPLICAS.name())).await.ok()?.ok()
 }
 
-fn least_spare(metadata: &Metadata, min_in_sync: &BTreeMap<String, String>) -> Option<usize> {
+/// How many brokers may fail while every partition still takes records with `acks=all`.
+pub fn least_spare(metadata: &Metadata, min_in_sync: &BTreeMap<String, String>) -> Option<usize> {
     let mut spare = metadata.brokers.len().saturating_sub(1);
     for (name, topic) in &metadata.topics {
         let least: usize = min_in_sync.get(&**name)?.parse().ok()?;

@@ -1,10 +1,11 @@
 //! `raftsman health`: checks cluster health.
 //!
-//! `directories`, `leaders` and `quorum` each run one check, and `report` evaluates the results.
+//! `directories`, `leaders`, `nodes` and `quorum` each run one check, and `report` evaluates the results.
 //! Scripts parse the output: lines keep their form, and new ones avoid the words of the old ones.
 
 mod directories;
 mod leaders;
+mod nodes;
 mod quorum;
 mod report;
 
@@ -13,12 +14,14 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use raftsman_client::{Client, ClientOptions};
+use futures::future::select_ok;
+use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, Metadata};
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::{ClientProperties, block_on};
+use raftsman_tools::kafka::{ClientProperties, block_on, connect};
 use raftsman_tools::output::say;
 use tokio::time::{Instant, timeout_at};
 
+use quorum::Quorum;
 use report::Report;
 
 /// `raftsman health`.
@@ -43,7 +46,7 @@ pub struct HealthArguments {
 pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
     let timeout = Duration::from_millis(arguments.timeout_ms);
     let properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
-    // A node that hangs costs a third of the time, and then another one is asked.
+    // A node that hangs costs a third of the time.
     let options = ClientOptions {
         connect_timeout: timeout / 3,
         request_timeout: timeout / 3,
@@ -53,29 +56,101 @@ pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
     properties.warn_of_unused("this tool");
     block_on(async {
         let deadline = Instant::now() + timeout;
-        let asked = async {
-            let client = Client::connect(&arguments.bootstrap_server, options.clone()).await?;
-            let cluster = client.describe_cluster().await?;
-            let topics = client.describe_topics(None).await?;
-            Ok::<_, Failure>((client, cluster, topics))
+        let connected = async {
+            let attempts = arguments.servers().map(|address| {
+                let connecting = connect(address, options.clone());
+                Box::pin(async move { Ok::<_, Failure>((address, connecting.await?)) })
+            });
+            let ((address, client), _) = select_ok(attempts).await?;
+            // This client never learns of other brokers, so all its responses come from one server.
+            let server = Client::unconnected(address, options.clone())?;
+            Ok::<_, Failure>((View::read(&server).await?, server, client))
         };
-        let late = |_| Failure::Said(format!("no answer within {} ms", arguments.timeout_ms));
-        let (client, cluster, topics) = timeout_at(deadline, asked).await.map_err(late)??;
-        let mut report = Report::of(&cluster, &topics);
-        if !arguments.server_only {
-            // Without an active controller the answer hangs, and would hold up all others on its
-            // connection.
-            let quorum_client = Client::unconnected(&arguments.bootstrap_server, options)?;
-            let (directories, leaders, quorum, spare_replicas) = tokio::join!(
-                directories::ask(&client, &cluster, deadline),
-                leaders::ask(&client, &topics, deadline),
-                quorum::ask(&quorum_client, deadline),
-                leaders::spare_replicas(&client, &topics, deadline),
-            );
-            report = Report { directories, leaders, quorum: Some(quorum), spare_replicas, ..report };
-        }
-        report.lines(&cluster).iter().for_each(|line| say!("{line}"));
+        let (mut view, server, client) = timeout_at(deadline, connected).await.map_err(|_| arguments.timed_out())??;
+        let report = match arguments.server_only {
+            true => Report::of(&view.cluster, &view.topics),
+            false => check_cluster(arguments, &server, &client, &mut view).await?,
+        };
+        report.lines(&view.cluster).iter().for_each(|line| say!("{line}"));
         let is_well = if arguments.server_only { report.has_controller } else { report.is_well() };
         Ok(if is_well { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    })
+}
+
+impl HealthArguments {
+    /// The bootstrap addresses. There is at least one.
+    fn servers(&self) -> impl Iterator<Item = &str> {
+        self.bootstrap_server.split(',')
+    }
+
+    fn timed_out(&self) -> Failure {
+        Failure::Said(format!("no answer within {} ms", self.timeout_ms))
+    }
+
+    /// The flags with which another command reaches the same cluster.
+    fn connection_flags(&self) -> String {
+        let config = self.command_config.as_ref().map(|path| format!(" --command-config {}", path.display()));
+        format!("--bootstrap-server {}{}", self.bootstrap_server, config.unwrap_or_default())
+    }
+}
+
+/// The cluster's metadata, as one broker has it.
+struct View {
+    cluster: ClusterDescription,
+    topics: Metadata,
+}
+
+impl View {
+    async fn read(server: &Client) -> Result<View, ClientError> {
+        Ok(View { cluster: server.describe_cluster().await?, topics: server.describe_topics(None).await? })
+    }
+}
+
+/// Runs all checks, and then updates `view`. The checks wait for nodes, and a node that returns in the
+/// meantime may have lost its replicas.
+async fn check_cluster(
+    arguments: &HealthArguments,
+    server: &Client,
+    client: &Client,
+    view: &mut View,
+) -> Result<Report, Failure> {
+    let options = client.options();
+    let deadline = Instant::now() + options.api_timeout;
+    // Brokers are probed after the quorum, so that the probe reaches a voter that has just restarted.
+    let membership = async {
+        let quorum = quorum::ask(server, deadline).await;
+        (nodes::ask(client, &view.cluster, arguments.servers().collect(), &quorum).await, quorum)
+    };
+    let (directories, leaders, (nodes, quorum), min_in_sync) = tokio::join!(
+        directories::ask(client, &view.cluster, deadline),
+        leaders::ask(client, &view.topics, deadline),
+        membership,
+        leaders::min_in_sync(client, &view.topics, deadline),
+    );
+    // A view that shows a problem is kept, because the checks have skipped its fenced brokers.
+    if Report::of(&view.cluster, &view.topics).is_well() && !matches!(quorum, Quorum::Silent(_)) {
+        let current = async {
+            if matches!(quorum, Quorum::Known { .. }) {
+                // The broker responds once it has caught up with the active controller.
+                server.describe_quorum().await?;
+            }
+            View::read(server).await
+        };
+        match timeout_at(deadline.max(Instant::now() + options.request_timeout), current).await {
+            Ok(Ok(current)) => *view = current,
+            // The report on the quorum explains more than this error would.
+            _ if !quorum.is_well() => {}
+            Ok(Err(error)) => return Err(error.into()),
+            Err(_) => return Err(arguments.timed_out()),
+        }
+    }
+    Ok(Report {
+        directories,
+        leaders,
+        nodes,
+        quorum: Some(quorum),
+        spare_replicas: min_in_sync.and_then(|least| leaders::least_spare(&view.topics, &least)),
+        warning: report::internal_topics_warning(&view.cluster, &view.topics, &arguments.connection_flags()),
+        ..Report::of(&view.cluster, &view.topics)
     })
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use raftsman_client::{Client, ClientError, QuorumDescription};
+use raftsman_net::join_host_port;
 use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
 
@@ -14,7 +15,8 @@ pub enum Quorum {
     Known {
         voters: usize,
         leader: i32,
-        missing: Vec<String>,
+        /// Node IDs, with their addresses if these are known.
+        missing: Vec<(i32, Option<String>)>,
     },
     /// The user may not ask, or the server does not know the request.
     Hidden(String),
@@ -40,10 +42,19 @@ impl Quorum {
         }
     }
 
+    pub fn missing_addresses(&self) -> impl Iterator<Item = &str> {
+        let missing = if let Quorum::Known { missing, .. } = self { missing.as_slice() } else { &[] };
+        missing.iter().filter_map(|(_, address)| address.as_deref())
+    }
+
     pub fn line(&self) -> String {
         match self {
             Quorum::Known { voters, leader, missing } => {
-                let named = if missing.is_empty() { "none".to_owned() } else { missing.join(", ") };
+                let names = missing.iter().map(|(id, address)| match address {
+                    Some(address) => format!("{id} at {address}"),
+                    None => id.to_string(),
+                });
+                let named = if missing.is_empty() { "none".to_owned() } else { names.collect::<Vec<_>>().join(", ") };
                 format!("Quorum: {} of {voters} voters\tActive: {leader}\tMissing: {named}", voters - missing.len())
             }
             Quorum::Hidden(why) | Quorum::Silent(why) => format!("Quorum: unknown ({why})"),
@@ -84,7 +95,9 @@ fn is_refusal(error: &ClientError) -> bool {
 /// metadata. The leader's own last fetch time serves as "now", so no clocks of different machines
 /// are compared.
 fn heard(quorum: &QuorumDescription, within: Duration, committed: i64) -> Vec<i32> {
-    let now = quorum.voters.iter().find(|voter| voter.node_id == quorum.leader_id).and_then(|own| own.last_fetch_ms);
+    // A leader that was removed from the voters is an observer.
+    let leader = quorum.voters.iter().chain(&quorum.observers).find(|node| node.node_id == quorum.leader_id);
+    let now = leader.and_then(|own| own.last_fetch_ms);
     let is_recent = |at: i64| now.is_some_and(|now| i128::from(now) - i128::from(at) <= within.as_millis() as i128);
     let voters =
         quorum.voters.iter().filter(|v| v.last_fetch_ms.is_some_and(is_recent) && v.log_end_offset >= committed);
@@ -92,12 +105,13 @@ fn heard(quorum: &QuorumDescription, within: Duration, committed: i64) -> Vec<i3
 }
 
 fn judge(quorum: &QuorumDescription, present: &BTreeSet<i32>) -> Quorum {
-    let named = |id: i32| match quorum.endpoints.get(&id).and_then(|listeners| listeners.first()) {
-        Some(listener) => format!("{id} at {}:{}", listener.host, listener.port),
-        None => id.to_string(),
-    };
+    let address = |id: i32| quorum.endpoints.get(&id)?.first().map(|it| join_host_port(&it.host, it.port));
     let missing = quorum.voters.iter().map(|voter| voter.node_id).filter(|id| !present.contains(id));
-    Quorum::Known { voters: quorum.voters.len(), leader: quorum.leader_id, missing: missing.map(named).collect() }
+    Quorum::Known {
+        voters: quorum.voters.len(),
+        leader: quorum.leader_id,
+        missing: missing.map(|id| (id, address(id))).collect(),
+    }
 }
 
 #[cfg(test)]

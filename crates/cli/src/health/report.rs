@@ -1,4 +1,5 @@
 use raftsman_client::{ClusterDescription, Metadata};
+use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
 use raftsman_tools::kafka::describe_unserved;
 use raftsman_types::listed;
 
@@ -16,6 +17,10 @@ pub struct Report {
     pub has_controller: bool,
     pub directories: Directories,
     pub leaders: Leaders,
+    /// A line for each address that does not lead to the expected broker or cluster.
+    pub nodes: Vec<String>,
+    /// Advice that does not fail the check.
+    pub warning: Option<String>,
     /// `None` if it was not asked for.
     pub quorum: Option<Quorum>,
     /// How many brokers may fail, if that is known.
@@ -34,6 +39,8 @@ impl Report {
             fenced: cluster.brokers.iter().filter(|b| b.is_fenced).map(|b| b.node_id).collect(),
             directories: Directories::default(),
             leaders: Leaders::default(),
+            nodes: Vec::new(),
+            warning: None,
             quorum: None,
             spare_replicas: None,
             has_controller: cluster.controller_id.is_some(),
@@ -42,7 +49,7 @@ impl Report {
 
     pub fn is_well(&self) -> bool {
         let Directories { failed, full } = &self.directories;
-        let amiss = [&self.leaderless, &self.under_replicated, failed, full];
+        let amiss = [&self.leaderless, &self.under_replicated, failed, full, &self.nodes];
         self.has_controller
             && amiss.iter().all(|list| list.is_empty())
             && self.fenced.is_empty()
@@ -89,12 +96,31 @@ impl Report {
         if !self.leaders.unreachable.is_empty() {
             lines.push(format!("Not checked, unreachable from here: {}", self.leaders.unreachable.join(", ")));
         }
+        lines.extend(self.nodes.iter().chain(&self.warning).cloned());
         if let Some(quorum) = &self.quorum {
             lines.extend([quorum.line(), self.survival(quorum)]);
         }
         lines.push(if self.is_well() { "OK" } else { "NOT OK" }.to_owned());
         lines
     }
+}
+
+/// Internal topics keep the replication factor that they were created with when a cluster grows.
+pub fn internal_topics_warning(
+    cluster: &ClusterDescription,
+    topics: &Metadata,
+    connection_flags: &str,
+) -> Option<String> {
+    let internal = topics.topics.iter().filter(|(name, topic)| topic.is_internal || ***name == *SCHEMAS_TOPIC);
+    let unreplicated = internal.filter(|(_, topic)| topic.partitions.iter().any(|p| p.replicas.len() == 1));
+    let names = unreplicated.map(|(name, _)| &**name).collect::<Vec<_>>().join(",");
+    let factor = cluster.brokers.len().min(3);
+    (factor > 1 && !names.is_empty()).then(|| {
+        format!(
+            "Warning: internal topics have one replica, so they depend on a single broker. To add replicas, run: \
+             raftsman balance {connection_flags} --min-replication-factor {factor} --only-topics {names} --execute"
+        )
+    })
 }
 
 #[cfg(test)]

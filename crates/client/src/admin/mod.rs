@@ -183,6 +183,7 @@ impl Client {
                 }
             }
             let is_over = retry.is_over();
+            let reason = failed.values().next().map(ToString::to_string).unwrap_or_default();
             for (at, error) in failed {
                 let is_final = match error.code() {
                     Some(ErrorCode::UnknownTopicOrPartition) => Instant::now() >= known_by,
@@ -196,7 +197,7 @@ impl Client {
             }
             if !left.is_empty() {
                 // If the time is up now, one last attempt follows and its failures are final.
-                let _ = retry.pause(String::new).await;
+                let _ = retry.pause(|| reason).await;
             }
         }
         done

@@ -21,8 +21,9 @@ pub use formatter::Formatter;
 pub use shared_arguments::{OutputArguments, PropertyArguments, limit};
 
 use crate::failure::Failure;
-use crate::kafka::{block_on, check_served, report_unreachable, report_unserved, unreachable};
+use crate::kafka::{block_on, check_served, connect_within, report_unreachable, report_unserved, unreachable};
 use crate::output::{complain, say};
+use crate::signals::EndSignals;
 use silence::Silence;
 use source::Source;
 
@@ -42,13 +43,14 @@ pub fn run(arguments: &ConsumerArguments) -> Result<ExitCode, Failure> {
     options.allow_auto_topic_creation =
         properties.boolean("allow.auto.create.topics")?.unwrap_or(true) && arguments.topic.is_some();
     block_on(async {
-        let client = Client::connect(servers, options).await?;
+        let client = connect_within(arguments.timeout_ms, servers, options).await?;
         report_unreachable(&client);
         report_unserved(&client);
         let source = Source::open(client.clone(), arguments, &properties).await?;
         let silence = Silence::new(client.clone(), arguments, &properties);
         let mut printer = Printer { client: &client, arguments, formatter, source, silence, count: 0 };
-        let read = printer.print_until_end().await;
+        let mut signals = EndSignals::listen()?;
+        let read = printer.print_until_end(&mut signals).await;
         let closed = printer.source.close().await;
         complain!("Processed a total of {} messages", printer.count);
         if arguments.enable_systest_events {
@@ -60,7 +62,7 @@ pub fn run(arguments: &ConsumerArguments) -> Result<ExitCode, Failure> {
         }
         read?;
         closed?;
-        Ok(ExitCode::SUCCESS)
+        Ok(signals.consumer_exit_code())
     })
 }
 
@@ -83,10 +85,10 @@ struct Printer<'a> {
 }
 
 impl Printer<'_> {
-    async fn print_until_end(&mut self) -> Result<(), Failure> {
+    async fn print_until_end(&mut self, signals: &mut EndSignals) -> Result<(), Failure> {
         let most = self.arguments.max_messages.unwrap_or(u64::MAX);
         let timeout = Duration::from_millis(self.arguments.timeout_ms.unwrap_or(u64::MAX));
-        let mut interrupted = std::pin::pin!(tokio::signal::ctrl_c());
+        let mut interrupted = std::pin::pin!(signals.received());
         let mut last_record = Instant::now();
         while self.count < most {
             let mut records = tokio::select! {

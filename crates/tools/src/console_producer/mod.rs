@@ -5,24 +5,26 @@ mod encoder;
 mod input;
 mod line_reader;
 
+use std::collections::VecDeque;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use raftsman_client::{Client, Delivery, Producer, ProducerRecord};
+use raftsman_client::{Delivery, Producer, ProducerRecord};
 use raftsman_types::ErrorCode;
 
 pub use arguments::ProducerArguments;
 
 use crate::failure::Failure;
-use crate::kafka::{block_on, report_unreachable};
+use crate::kafka::{block_on, connect, report_unreachable};
 use crate::output::complain;
+use crate::signals::EndSignals;
 use encoder::Encoder;
 use line_reader::LineReader;
 
 /// The maximum number of records in flight.
 const UNSETTLED: usize = 10_000;
 
-/// Runs the command until standard input ends.
+/// Runs the command until standard input ends or a signal arrives.
 pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
     let properties = arguments.client_properties()?;
     let reader_properties = arguments.reader_properties()?;
@@ -35,16 +37,30 @@ pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
     properties.refuse_transactions()?;
     properties.warn_of_unused("the producer");
     block_on(async {
-        let client = Client::connect(arguments.bootstrap_server()?, client_options).await?;
+        let client = connect(arguments.bootstrap_server()?, client_options).await?;
         if let Some(encoder) = &mut encoder {
             encoder.prepare().await?;
         }
         report_unreachable(&client);
         let producer = Producer::new(client, options);
-        let sent = send_lines(&producer, topic, arguments.sync, reader, encoder).await;
+        let mut signals = EndSignals::listen()?;
+        let sent = send_lines(&producer, topic, arguments.sync, reader, encoder, &mut signals).await;
+        // Closing sends the remaining records without waiting for linger.ms.
         producer.close().await;
-        sent
+        let Sent { unsettled, mut failures, exit_code } = sent?;
+        for delivery in unsettled {
+            failures.settle(delivery).await;
+        }
+        // Kafka's tool exits with 0 here, but scripts need to know that records were not written.
+        Ok(if failures.finish() == 0 { exit_code.map_or(ExitCode::SUCCESS, ExitCode::from) } else { ExitCode::FAILURE })
     })
+}
+
+struct Sent {
+    unsettled: VecDeque<Delivery>,
+    failures: Failures,
+    /// Set if a signal ended the input.
+    exit_code: Option<u8>,
 }
 
 async fn send_lines(
@@ -53,11 +69,23 @@ async fn send_lines(
     is_sync: bool,
     mut reader: LineReader,
     mut encoder: Option<Encoder>,
-) -> Result<ExitCode, Failure> {
+    signals: &mut EndSignals,
+) -> Result<Sent, Failure> {
     let mut lines = input::read_standard_input();
-    let mut unsettled: std::collections::VecDeque<Delivery> = std::collections::VecDeque::new();
+    let mut unsettled: VecDeque<Delivery> = VecDeque::new();
     let mut failures = Failures::default();
-    while let Some(line) = lines.recv().await {
+    let (mut interrupted, mut exit_code) = (std::pin::pin!(signals.received()), None);
+    loop {
+        let line = tokio::select! {
+            line = lines.recv() => line,
+            signal = &mut interrupted, if exit_code.is_none() => {
+                // Lines that have been read already are still sent.
+                lines.close();
+                exit_code = Some(signal.exit_code);
+                continue;
+            }
+        };
+        let Some(line) = line else { break };
         let line = line.map_err(Failure::system("cannot read standard input"))?;
         let Some(parsed) = reader.parse(&line)? else { continue };
         let parsed = match &mut encoder {
@@ -79,11 +107,7 @@ async fn send_lines(
             failures.settle(oldest).await;
         }
     }
-    for delivery in unsettled {
-        failures.settle(delivery).await;
-    }
-    // Kafka's tool exits with 0 here, but scripts need to know that records were not written.
-    Ok(if failures.finish() == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(Sent { unsettled, failures, exit_code })
 }
 
 /// Records that were not written. One reason is often that of a whole batch, so it is printed once.

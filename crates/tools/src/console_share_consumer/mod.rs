@@ -13,8 +13,11 @@ pub use arguments::ShareConsumerArguments;
 
 use crate::console_consumer::{Formatter, write_out};
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, check_served, partitions_of, report_unreachable, report_unserved};
+use crate::kafka::{
+    ClientProperties, block_on, check_served, connect_within, partitions_of, report_unreachable, report_unserved,
+};
 use crate::output::{complain, say};
+use crate::signals::EndSignals;
 
 /// How long one wait for records lasts, so that the end of a timeout is seen in time.
 const POLL: Duration = Duration::from_millis(200);
@@ -30,19 +33,21 @@ pub fn run(arguments: &ShareConsumerArguments) -> Result<ExitCode, Failure> {
     client_options.allow_auto_topic_creation = properties.boolean("allow.auto.create.topics")?.unwrap_or(true);
     properties.warn_of_unused("the consumer");
     block_on(async {
-        let client = Client::connect(servers, client_options).await?;
+        let client = connect_within(arguments.timeout_ms, servers, client_options).await?;
         report_unreachable(&client);
         report_unserved(&client);
         client.topic(&arguments.topic).await?;
         let mut consumer = ShareConsumer::new(client.clone(), vec![arguments.topic.as_str().into()], options);
         let mut count = 0;
-        let read = print_records(&client, &mut consumer, arguments, (&mut formatter, &group), &mut count).await;
+        let mut signals = EndSignals::listen()?;
+        let read =
+            print_records(&client, &mut consumer, arguments, (&mut formatter, &group), &mut count, &mut signals).await;
         warn(&consumer.close().await);
         complain!("Processed a total of {count} messages");
         if arguments.enable_systest_events {
             say!("shutdown_complete");
         }
-        read.map(|()| ExitCode::SUCCESS)
+        read.map(|()| signals.consumer_exit_code())
     })
 }
 
@@ -68,9 +73,10 @@ async fn print_records(
     arguments: &ShareConsumerArguments,
     (formatter, group): (&mut Formatter, &str),
     count: &mut u64,
+    signals: &mut EndSignals,
 ) -> Result<(), Failure> {
     let most = arguments.max_messages.unwrap_or(u64::MAX);
-    let mut interrupted = std::pin::pin!(tokio::signal::ctrl_c());
+    let mut interrupted = std::pin::pin!(signals.received());
     let (mut last_record, mut has_explained) = (Instant::now(), false);
     while *count < most {
         let records = tokio::select! {

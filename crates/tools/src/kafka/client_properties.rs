@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_client::{ClientOptions, ClientTls, Security, TlsSettings};
-use raftsman_config::resolve_placeholders;
+use raftsman_config::{JavaOptions, resolve_placeholders};
 
 use super::properties::{Properties, read_values};
 use crate::failure::Failure;
@@ -75,7 +75,8 @@ impl ClientProperties {
             }
         };
         let tls = has_tls.then(|| {
-            let settings = TlsSettings::read(|key| self.get(key).map(str::to_owned));
+            let java = JavaOptions::of_process();
+            let settings = TlsSettings::read(|key| self.get(key).or_else(|| java.get(key)).map(str::to_owned));
             let tls = settings.and_then(|settings| ClientTls::new("the client", settings));
             tls.map(Arc::new).map_err(|error| Failure::Usage(error.to_string()))
         });
@@ -101,6 +102,7 @@ impl ClientProperties {
             retry_backoff,
             retry_backoff_max: retry_backoff_max.unwrap_or(defaults.retry_backoff_max.max(retry_backoff)),
             metadata_max_age: self.millis("metadata.max.age.ms")?.unwrap_or(METADATA_MAX_AGE),
+            on_long_wait: Some(super::bootstrap::report_wait),
             ..defaults
         })
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use raftsman_client::Client;
 
-use super::{ClientProperties, block_on, broker_for_zookeeper, servers};
+use super::{ClientProperties, block_on, broker_for_zookeeper, connect, servers};
 use crate::failure::Failure;
 
 /// How Kafka's tools find the cluster.
@@ -100,7 +100,7 @@ impl ConnectionArguments {
             options.api_timeout = limit;
             options.request_timeout = options.request_timeout.min(limit);
         }
-        block_on(async { work(Client::connect(servers, options).await?).await })
+        block_on(async { work(connect(servers, options).await?).await })
     }
 }
 

@@ -1,6 +1,7 @@
 //! What Kafka's tools have in common. Reading order: [`ConnectionArguments`] (flags every tool has,
 //! and how it runs), then [`Table`], [`TopicFilter`] and the files that tools take.
 
+mod bootstrap;
 mod client_options;
 mod client_properties;
 mod connection;
@@ -18,6 +19,7 @@ mod topic_filter;
 mod unreachable;
 mod zookeeper;
 
+pub use bootstrap::{connect, connect_within};
 pub use client_properties::ClientProperties;
 pub use connection::ConnectionArguments;
 pub use key_value::{key_value, raw_key_value};

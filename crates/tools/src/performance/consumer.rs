@@ -11,7 +11,7 @@ use super::MEBIBYTE;
 use super::metrics::print_metrics;
 use crate::failure::Failure;
 use crate::kafka::{
-    ClientProperties, TopicFilter, block_on, broker_for_zookeeper, check_served, chosen, raw_key_value,
+    ClientProperties, TopicFilter, block_on, broker_for_zookeeper, check_served, chosen, connect, raw_key_value,
     report_unreachable,
 };
 use crate::output::{complain, say};
@@ -117,7 +117,7 @@ pub fn run(arguments: &ConsumerPerformanceArguments) -> Result<ExitCode, Failure
         say!("{time}, {HEADER}");
     }
     block_on(async {
-        let client = Client::connect(&servers, properties.client_options("perf-consumer-client")?).await?;
+        let client = connect(&servers, properties.client_options("perf-consumer-client")?).await?;
         report_unreachable(&client);
         let mut consumer = open(client.clone(), arguments, &properties).await?;
         let began = SystemTime::now();

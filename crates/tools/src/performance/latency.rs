@@ -3,13 +3,13 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use raftsman_client::{Client, Consumer, NewTopic, OffsetAt, Producer, ProducerRecord, StartAt};
+use raftsman_client::{Consumer, NewTopic, OffsetAt, Producer, ProducerRecord, StartAt};
 use raftsman_types::TopicPartition;
 
 use super::payload::Payload;
 use super::statistics::percentile;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, log_offsets};
+use crate::kafka::{ClientProperties, block_on, connect, log_offsets};
 use crate::output::say;
 
 /// A record that does not arrive by then is lost.
@@ -113,7 +113,7 @@ pub fn run(arguments: &LatencyArguments) -> Result<ExitCode, Failure> {
     properties.refuse_transactions()?;
     properties.warn_of_unused("this tool");
     block_on(async {
-        let client = Client::connect(&servers, client_options).await?;
+        let client = connect(&servers, client_options).await?;
         if !client.describe_topics(None).await?.topics.contains_key(topic.as_str()) {
             say!("Topic \"{topic}\" does not exist. Will create topic with 1 partition(s) and replication factor = 1");
             let new = NewTopic {

@@ -17,7 +17,7 @@ use super::pace::Pace;
 use super::payload::Payload;
 use super::statistics::Statistics;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, raw_key_value, report_unreachable};
+use crate::kafka::{ClientProperties, block_on, connect, raw_key_value, report_unreachable};
 use crate::output::{complain, say};
 
 /// The maximum number of records in flight.
@@ -112,7 +112,7 @@ pub fn run(arguments: &ProducerPerformanceArguments) -> Result<ExitCode, Failure
     }
     properties.warn_of_unused("the producer");
     block_on(async {
-        let client = Client::connect(servers, client_options).await?;
+        let client = connect(servers, client_options).await?;
         report_unreachable(&client);
         let (sent, acknowledged) = mpsc::channel(1000);
         let records = Records { arguments, payload, pace: Pace::new(arguments.throughput), count: 0, sent };

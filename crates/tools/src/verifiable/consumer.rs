@@ -4,13 +4,13 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use raftsman_client::{Client, ConsumerRecord, GroupConsumer};
+use raftsman_client::{ConsumerRecord, GroupConsumer};
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 
 use super::print_event;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, report_unreachable};
+use crate::kafka::{ClientProperties, block_on, connect, report_unreachable};
 use crate::signals::EndSignals;
 
 const POLL: Duration = Duration::from_millis(200);
@@ -77,7 +77,7 @@ pub fn run(arguments: &VerifiableConsumerArguments) -> Result<ExitCode, Failure>
     let (group, options) = (properties.group_options()?, properties.consumer_options()?);
     properties.warn_of_unused("the consumer");
     block_on(async {
-        let client = Client::connect(&arguments.bootstrap_server, client).await?;
+        let client = connect(&arguments.bootstrap_server, client).await?;
         report_unreachable(&client);
         let mut consumer = GroupConsumer::new(client, vec![arguments.topic.as_str().into()], group, options);
         print_event("startup_complete", &[]);
@@ -93,13 +93,13 @@ pub fn run(arguments: &VerifiableConsumerArguments) -> Result<ExitCode, Failure>
 
 async fn read(consumer: &mut GroupConsumer, arguments: &VerifiableConsumerArguments) -> Result<(), Failure> {
     let most = u64::try_from(arguments.max_messages).unwrap_or(u64::MAX);
-    let mut signals = EndSignals::listen().map_err(Failure::system("cannot wait for signals"))?;
+    let mut signals = EndSignals::listen()?;
     let mut end = std::pin::pin!(signals.received());
     let (mut count, mut generation, mut assigned) = (0, -1, Vec::new());
     while count < most {
         let mut records = tokio::select! {
             records = consumer.poll(POLL) => records?,
-            () = &mut end => return Ok(()),
+            _ = &mut end => return Ok(()),
         };
         if consumer.place().1 != generation || consumer.partitions() != assigned {
             generation = consumer.place().1;

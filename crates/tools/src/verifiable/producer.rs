@@ -6,13 +6,13 @@ use std::time::Instant;
 use clap::Args;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use raftsman_client::{Acked, Client, ClientError, Delivery, Producer, ProducerRecord};
+use raftsman_client::{Acked, ClientError, Delivery, Producer, ProducerRecord};
 use serde_json::json;
 use tokio::sync::mpsc;
 
 use super::print_event;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, report_unreachable};
+use crate::kafka::{ClientProperties, block_on, connect, report_unreachable};
 use crate::performance::Pace;
 use crate::signals::EndSignals;
 
@@ -62,7 +62,7 @@ pub fn run(arguments: &VerifiableProducerArguments) -> Result<ExitCode, Failure>
     properties.refuse_transactions()?;
     properties.warn_of_unused("the producer");
     block_on(async {
-        let client = Client::connect(&arguments.bootstrap_server, client).await?;
+        let client = connect(&arguments.bootstrap_server, client).await?;
         report_unreachable(&client);
         let producer = Producer::new(client, options);
         print_event("startup_complete", &[]);
@@ -95,13 +95,13 @@ async fn send(
 ) -> Result<u64, Failure> {
     let topic: Arc<str> = arguments.topic.as_str().into();
     let most = u64::try_from(arguments.max_messages).unwrap_or(u64::MAX);
-    let mut signals = EndSignals::listen().map_err(Failure::system("cannot wait for signals"))?;
+    let mut signals = EndSignals::listen()?;
     let mut end = std::pin::pin!(signals.received());
     let mut pace = Pace::new(arguments.throughput);
     for sent in 0..most {
         tokio::select! {
             biased;
-            () = &mut end => return Ok(sent),
+            _ = &mut end => return Ok(sent),
             () = pace.next() => {}
         }
         let value = arguments.value_prefix.map_or(sent.to_string(), |prefix| format!("{prefix}.{sent}"));

@@ -1,0 +1,77 @@
+//! Failures and configuration mistakes that `raftsman health` or the node's log must reveal.
+
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
+
+use super::{
+    TOPIC, create_topic, produce, produce_much, run_commands_of, set_rate, start_tool, stop, values, wait_for_health,
+};
+use crate::cluster::bad_start::last_line;
+
+#[test]
+fn health_is_not_ok_until_a_wiped_node_has_its_replicas_back() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::default());
+    let active = wait_until_some("an active controller", PATIENCE, || cluster.tools().active_controller().ok());
+    let other = active % 3 + 1;
+    create_topic(&cluster, &format!("{other}:{active}:{}", other % 3 + 1));
+    produce_much(&cluster);
+    wait_for_health(cluster.node(other), true, &["3 of 3 voters"]);
+    run_commands_of("operations.md", "Throttle replication", &cluster);
+    set_rate(&cluster, 1);
+    cluster.node(active).kill();
+    cluster.node(active).wipe();
+    cluster.node(active).start();
+    wait_until("the wiped node to be a voter", PATIENCE, || {
+        let mut health = start_tool(cluster.node(other), "health", |_| ());
+        assert!(!health.wait(PATIENCE).success());
+        health.output().contains("3 of 3 voters")
+    });
+}
+
+#[test]
+fn wrong_advertised_addresses_are_named_as_the_cause() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    let closed = cluster.add_broker().free_address().to_string();
+    cluster.node(2).set("advertised.listeners", &format!("PLAINTEXT://{closed}"));
+    cluster.start_nodes();
+    create_topic(&cluster, "2:1");
+    cluster.node(1).wait_for_line(&["broker 2 is running", &closed, "advertised.listeners"]);
+
+    let taken = cluster.node(1).client_address;
+    cluster.tools().delete_topic(TOPIC);
+    cluster.node(2).set("advertised.listeners", &format!("PLAINTEXT://{taken}"));
+    cluster.node(2).restart();
+    wait_for_health(cluster.node(1), false, &[&format!("share {taken}"), "where another broker responds"]);
+}
+
+#[test]
+fn a_node_exits_when_its_last_log_directory_fails() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    let data = cluster.add_broker().data();
+    cluster.start_nodes();
+    cluster.node(2).wait_for_line(&["INFO ready"]);
+    std::fs::rename(&data, data.with_extension("away")).expect("a directory can be renamed");
+    std::fs::write(&data, "").expect("a file can be written");
+    create_topic(&cluster, "1:2");
+    assert_eq!(cluster.node(2).wait_for_exit(PATIENCE).code(), Some(1));
+    assert!(last_line(&cluster.node(2).output()).contains("all log directories have failed"));
+}
+
+#[test]
+fn reordered_log_dirs_and_a_low_file_limit_are_named_and_change_nothing() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    create_topic(&cluster, "1");
+    produce(&cluster, "kept");
+    stop(&mut cluster, 1);
+    let node = cluster.node(1);
+    node.launch_through(&["sh", "-c", "ulimit -n 64; exec \"$@\"", "sh"]);
+    assert!(last_line(&node.start_in_vain()).contains("ulimit -n"));
+    node.launch_through(&[]);
+
+    let (old, new) = (node.data().display().to_string(), node.directory().join("new"));
+    node.set("log.dirs", &format!("{},{old}", new.display()));
+    let line = last_line(&node.start_in_vain());
+    assert!(line.contains(&format!("set metadata.log.dir={old}")) && !new.exists(), "{line}");
+    node.set("metadata.log.dir", &old);
+    cluster.start_nodes();
+    assert_eq!(values(&cluster), ["kept"]);
+}
