@@ -7,6 +7,8 @@
 
 pub mod input;
 pub mod memory;
+#[cfg(test)]
+mod schema_memory;
 pub mod seeds;
 mod targets;
 

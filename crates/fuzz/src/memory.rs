@@ -68,6 +68,12 @@ pub fn measured<T>(decode: impl FnOnce() -> T) -> (T, usize) {
     (decoded, usize::try_from(peak - before).unwrap_or(0))
 }
 
+/// Runs `build`. Returns its result and the bytes that it left allocated on this thread.
+pub fn retained<T>(build: impl FnOnce() -> T) -> (T, usize) {
+    let before = LIVE.get();
+    (build(), usize::try_from(LIVE.get() - before).unwrap_or(0))
+}
+
 /// Runs `decode`, which may hold [`FACTOR`] bytes for each of `input_bytes`, plus `beside`.
 ///
 /// # Panics

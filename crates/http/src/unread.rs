@@ -6,7 +6,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 /// The number of connections limits what smaller answers hold.
 const SMALL_BYTES: usize = 64 << 10;
 /// A permit for each byte.
-static ROOM: Semaphore = Semaphore::const_new(256 << 20);
+static ROOM: Semaphore = Semaphore::const_new(128 << 20);
 
 pub(crate) const NO_ROOM: &str = "too many large responses are being sent: try again";
 

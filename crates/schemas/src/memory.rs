@@ -1,5 +1,5 @@
 //! Memory budgets. Parsed JSON takes up to 130 times its text, so its size is estimated from the
-//! text before anything is allocated. `crates/fuzz/tests/schema_memory.rs` compares the estimates
+//! text before anything is allocated. `crates/fuzz/src/schema_memory.rs` compares the estimates
 //! of this crate with a counting allocator.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};

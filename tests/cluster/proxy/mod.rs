@@ -2,6 +2,7 @@
 
 mod consumers;
 mod kills;
+mod memory;
 pub mod rig;
 mod rights;
 mod serving;

@@ -93,6 +93,10 @@ fn schemas_are_registered_and_records_written_and_read_with_them() {
     register_and_show(&desk);
     write_and_read(&desk);
     refuse_and_skip(&desk);
+    for subject in [".", ".."] {
+        desk.schemas(&format!("register customer.avsc --subject {subject}"), 0, "");
+        desk.schemas(&format!("show {subject}"), 0, "Customer");
+    }
 }
 
 fn register_and_show(desk: &Desk) {

@@ -8,6 +8,7 @@
 
 mod follower;
 mod grpc;
+pub mod large;
 mod leader;
 mod rest;
 mod rights;
@@ -198,15 +199,20 @@ impl SchemaService {
     async fn compute<T: Send + 'static>(
         &self,
         threads: &Arc<Semaphore>,
+        is_large: bool,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Response> {
         let failed = |why: &str| Response::error(500, 500, why);
         let stopping = || failed("The broker is stopping");
         let turn = threads.clone().acquire_owned().await.map_err(|_| stopping())?;
-        let computing = self.0.runtime.spawn_blocking(move || {
+        let work = move || {
             let _turn = turn;
             contain("a request of the schema registry", work)
-        });
-        computing.await.map_err(|_| stopping())?.map_err(|panicked| failed(&panicked.to_string()))
+        };
+        let computed = match is_large {
+            true => large::run(work).await.map_err(|_| failed(large::FAILED))?,
+            false => self.0.runtime.spawn_blocking(work).await.map_err(|_| stopping())?,
+        };
+        computed.map_err(|panicked| failed(&panicked.to_string()))
     }
 }

@@ -18,6 +18,7 @@ use super::{PATIENCE, RETRY, SchemaService, Unavailable};
 
 /// A larger body is not parsed on the caller's thread.
 const SMALL_BODY_BYTES: usize = 16 << 10;
+const LARGE_BODY_BYTES: usize = 256 << 10;
 /// How long the answer to a committed change waits for this broker's copy.
 const READ_BACK: Duration = Duration::from_secs(1);
 /// The client id by which quotas know the registry's clients.
@@ -154,7 +155,7 @@ impl SchemaService {
             return parse(rest);
         }
         let rest = rest.clone();
-        self.compute(threads, move || parse(&rest)).await?
+        self.compute(threads, rest.body.len() > LARGE_BODY_BYTES, move || parse(&rest)).await?
     }
 
     /// [`decide`](Self::decide) on one of these threads.
@@ -166,7 +167,7 @@ impl SchemaService {
         request: Arc<Request>,
     ) -> Result<Decision, Response> {
         let (service, caller) = (self.clone(), caller.clone());
-        self.compute(threads, move || service.decide(&registry, &caller, &request)).await
+        self.compute(threads, request.is_large(&registry), move || service.decide(&registry, &caller, &request)).await
     }
 
     fn decide(&self, registry: &Registry, caller: &Caller, request: &Request) -> Decision {

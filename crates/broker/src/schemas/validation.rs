@@ -1,5 +1,5 @@
 //! Checks the records of a batch against the registry, for topics that ask for it. Nothing here
-//! waits; `api/data/produce_schemas.rs` decides which check runs where.
+//! awaits; `api/data/produce_schemas.rs` decides which check runs where.
 //!
 //! A [`FullCheck`] searches the registry, parses schemas and decodes payloads, so it does not run
 //! on a network thread. Its connection remembers the schemas that passed as [`KnownSchemas`], and a
@@ -12,9 +12,11 @@ use std::time::{Duration, Instant};
 use raftsman_records::RecordView;
 use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Unframed};
 use raftsman_schemas::registry::{Registry, Revision, Subject};
-use raftsman_schemas::{Format, InvalidPayload, Schema};
+use raftsman_schemas::{InvalidPayload, Schema, is_large_json};
 use raftsman_settings::SchemaValidation;
 use raftsman_types::{SubjectNameStrategy, TopicId};
+
+use super::large;
 
 #[cfg(test)]
 mod tests;
@@ -22,7 +24,7 @@ mod tests;
 /// The most schemas that a connection remembers, counted per topic.
 const KNOWN_MAX: usize = 4096;
 const SELECTOR_BYTES_MAX: usize = 16;
-/// Parsed JSON takes up to 32 times its text in memory.
+/// The time that one JSON value may take grows with its size.
 const JSON_BYTES_MAX: usize = 4 << 20;
 /// How long the check of one batch may take.
 pub const TIME_MAX: Duration = Duration::from_secs(5);
@@ -233,10 +235,21 @@ impl<'a> FullCheck<'a> {
             return Ok(());
         }
         let (schema, payload) = (self.schema(part, strategy, framed.id)?, framed.payload());
-        if schema.format() == Format::Json && payload.len() > JSON_BYTES_MAX {
+        let (is_json, checks_formats) = (matches!(*schema, Schema::Json(_)), self.rules.checks_formats);
+        if is_json && payload.len() > JSON_BYTES_MAX {
             return Err(Fault::JsonTooLarge(payload.len()));
         }
-        schema.validate(&payload).map_err(|error| Fault::Payload(framed.id, error))
+        let check = move |payload: &[u8]| match &*schema {
+            Schema::Json(schema) => schema.check(payload, checks_formats),
+            other => other.validate(payload),
+        };
+        let checked = if is_json && is_large_json(&payload) {
+            let payload = payload.into_owned();
+            large::run(move || check(&payload)).blocking_recv().unwrap_or(Err(InvalidPayload(large::FAILED.into())))
+        } else {
+            check(&payload)
+        };
+        checked.map_err(|error| Fault::Payload(framed.id, error))
     }
 
     /// Returns the payload's selector, unless that is too long to remember.
@@ -263,9 +276,10 @@ impl<'a> FullCheck<'a> {
         if let Some((_, schema)) = self.parsed[part as usize].as_ref().filter(|(last, _)| *last == id) {
             return Ok(schema.clone());
         }
-        let parsed = self.registry.parsed(id, &self.subject(part, strategy, None));
-        let parsed = parsed.ok_or_else(|| self.unregistered(part, strategy, id))?;
-        let schema = parsed.map_err(|_| Fault::Unparsable(id))?;
+        let version = self.registry.find(id, &self.subject(part, strategy, None), |_| true);
+        let version = version.ok_or_else(|| self.unregistered(part, strategy, id))?;
+        let prepared = large::prepare(self.registry, version).and_then(|schema| schema.blocking_recv().ok()?);
+        let schema = prepared.map_or_else(|| self.registry.parse(version), Ok).map_err(|_| Fault::Unparsable(id))?;
         self.parsed[part as usize] = Some((id, schema.clone()));
         Ok(schema)
     }

@@ -149,11 +149,16 @@ impl Call {
         }
         let (mut chunks, deadline) = (body.into_data_stream(), Instant::now() + BODY_TIMEOUT);
         let (mut bytes, mut charge, mut length) = (Vec::new(), Charge::default(), 0);
+        let mut admitted = Ok(());
         while let Some(chunk) = next_chunk(&mut chunks, deadline).await? {
             length += chunk.len();
-            if length <= most {
-                charge.add(user, chunk.len()).await?;
+            if length <= most && admitted.is_ok() {
+                admitted = charge.add(user, chunk.len()).await;
                 bytes.extend_from_slice(&chunk);
+                if admitted.is_err() {
+                    // The rest is still read, so that the client gets the error instead of a reset connection.
+                    (bytes, charge) = Default::default();
+                }
             } else if length > 8 * most {
                 break;
             }
@@ -161,7 +166,8 @@ impl Call {
         if length > 0 {
             format_of_body(self.header("content-type"))?;
         }
-        if length > most { Err(too_large()) } else { Ok((bytes, charge)) }
+        bytes.shrink_to_fit();
+        if length > most { Err(too_large()) } else { admitted.map(|()| (bytes, charge)) }
     }
 }
 

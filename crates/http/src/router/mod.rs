@@ -2,6 +2,7 @@
 //! part, because the console shows records and `health.listener` is open to every monitoring
 //! system.
 
+mod large_bodies;
 mod metrics_access;
 pub(crate) mod proxy;
 #[cfg(test)]
@@ -161,7 +162,7 @@ async fn check(
             console.authorize(&caller, operation, Resource::Group(name(parameter)))?
         }
     }
-    let response = next.run(request).await;
+    let response = if is_change { large_bodies::run(request, next).await? } else { next.run(request).await };
     // Some requests wait for news, and the session may have ended meanwhile. A change keeps its
     // answer, because it has been made.
     let ended =

@@ -34,11 +34,13 @@ pub struct Linked {
 
 pub fn link(text: &str, imports: &[Import<'_>]) -> Result<(Linked, Types), String> {
     let mut linker = Linker::default();
-    let source = Source::read(text, &mut linker.declarations)?;
+    let mut source = Source::read(text, &mut linker.declarations)?;
     for import in imports {
         linker.add_reference(import).map_err(|why| format!("in \"{}\": {why}", brief(import.name)))?;
     }
     linker.add(OWN_FILE, &source)?;
+    // The pool has its own copy.
+    (source.file.message_type, source.file.enum_type) = Default::default();
     let Linker { pool, google_files, map_entries, declarations, .. } = linker;
     let own = pool.get_file_by_name(OWN_FILE).ok_or("the schema's own file is missing")?;
     let mut file = FileDescriptorProto {

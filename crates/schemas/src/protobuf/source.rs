@@ -9,7 +9,6 @@ use base64::Engine;
 use base64::alphabet::{STANDARD, URL_SAFE};
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use prost::Message as _;
-use prost_reflect::prost_types::source_code_info::Location;
 use prost_reflect::prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto, UninterpretedOption};
 use prost_reflect::{Kind, MessageDescriptor, ReflectMessage};
 
@@ -101,7 +100,8 @@ pub struct Source {
     /// Has no options but `map_entry`, `packed` and `allow_alias`, which shape the types.
     pub file: FileDescriptorProto,
     pub options: BTreeMap<Vec<i32>, RawOptions>,
-    locations: Vec<Location>,
+    /// Paths, each with its line and column.
+    locations: Vec<(Box<[i32]>, [i32; 2])>,
 }
 
 impl Source {
@@ -120,7 +120,11 @@ impl Source {
         let parsed = protox::file::File::from_source("", &plain).map_err(|error| syntax_error(&plain, &error))?;
         let mut file = FileDescriptorProto::from(parsed);
         let locations = file.source_code_info.take().unwrap_or_default().location;
-        Ok(Source { locations, ..Source::from_descriptor(&file.encode_to_vec(), declarations)? })
+        let locations = locations.into_iter().filter_map(|it| Some((it.path.into(), *it.span.first_chunk()?)));
+        let (mut locations, descriptor) = (Vec::from_iter(locations), file.encode_to_vec());
+        locations.shrink_to_fit();
+        drop(file);
+        Ok(Source { locations, ..Source::from_descriptor(&descriptor, declarations)? })
     }
 
     pub fn from_descriptor(descriptor: &[u8], declarations: &mut Declarations) -> Result<Source, String> {
@@ -153,10 +157,10 @@ impl Source {
 
     /// Puts the line and column of an element before a problem, if the file came as text.
     pub fn locate(&self, path: &[i32], why: &str) -> String {
-        let enclosing = self.locations.iter().filter(|location| path.starts_with(&location.path));
-        match enclosing.max_by_key(|location| location.path.len()).map(|location| location.span.as_slice()) {
-            Some([line, column, ..]) => format!("line {}, column {}: {}", line + 1, column + 1, brief(why)),
-            _ => brief(why),
+        let enclosing = self.locations.iter().filter(|(outer, _)| path.starts_with(outer));
+        match enclosing.max_by_key(|(outer, _)| outer.len()) {
+            Some((_, [line, column])) => format!("line {}, column {}: {}", line + 1, column + 1, brief(why)),
+            None => brief(why),
         }
     }
 }

@@ -22,7 +22,7 @@ pub use api::{
 pub use content::{Content, Guid, Reference, Version};
 pub use contract::has_rules;
 pub use level::{Level, Violation};
-pub use parsing::SchemaHandle;
+pub use parsing::{SMALL_TEXT_BYTES, SchemaHandle};
 pub use record::{Record, Skipped, TOPIC, UnfitTopic, check_topic};
 pub use state::{Registry, Revision};
 pub use subject::Subject;

@@ -17,7 +17,8 @@ const CACHE_BYTES: usize = 64 << 20;
 /// What an entry takes beside its schema and its texts.
 const ENTRY_BYTES: usize = 2048;
 const MIN_MEMORY_PER_BYTE: usize = 8;
-pub(super) const SMALL_TEXT_BYTES: usize = 64 << 10;
+/// A schema with more text [is large](Registry::is_large).
+pub const SMALL_TEXT_BYTES: usize = 64 << 10;
 
 type Parsed = Result<Arc<Schema>, InvalidSchema>;
 
@@ -42,14 +43,18 @@ impl Default for ParseCache {
 }
 
 impl ParseCache {
+    /// An entry that exceeds the budget must go before the next schema is built.
+    pub fn make_room(&self, text_bytes: usize) {
+        self.0.make_room(text_bytes * MIN_MEMORY_PER_BYTE);
+    }
+
     fn get<'a>(&self, contents: impl Iterator<Item = &'a Arc<Content>> + Clone, parse: impl Fn() -> Parsed) -> Parsed {
         let key: Vec<_> = contents.clone().map(|content| Arc::as_ptr(content).addr()).collect();
         if let Some(entry) = self.0.get(&key) {
             return entry.parsed;
         }
         let texts: usize = contents.clone().map(|content| content.text.len()).sum();
-        // An entry that exceeds the budget must go before the next schema is built.
-        self.0.make_room(texts * MIN_MEMORY_PER_BYTE);
+        self.make_room(texts);
         let parsed = parse();
         let bytes = ENTRY_BYTES + texts + parsed.as_ref().map_or(0, |schema| schema.memory());
         self.0.insert(key, Entry { _contents: contents.cloned().collect(), parsed: parsed.clone() }, bytes);

@@ -34,7 +34,7 @@ impl Definition {
     /// `imports` are those of [`RegistryClient::imports`].
     pub fn parse(&self, imports: &[(String, String)]) -> Result<Schema, RegistryError> {
         let imports = Vec::from_iter(imports.iter().map(|(name, text)| Import { name, text }));
-        Schema::parse(self.format, &self.text, &imports)
+        Schema::parse_stored(self.format, &self.text, &imports)
             .map_err(|why| RegistryError::Unusable(format!("the schema is not valid: {why}")))
     }
 
@@ -227,5 +227,7 @@ fn whole(answer: &Value, field: &str) -> Result<i32, RegistryError> {
 /// A subject as a part of a URL.
 fn encoded(subject: &Subject) -> String {
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-    utf8_percent_encode(subject.as_str(), RESERVED).to_string()
+    // A URL cannot have `.` or `..` as a segment, so these subjects are qualified with the default context.
+    let context = if matches!(subject.as_str(), "." | "..") { ":.:" } else { "" };
+    format!("{context}{}", utf8_percent_encode(subject.as_str(), RESERVED))
 }

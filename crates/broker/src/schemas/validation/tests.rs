@@ -16,7 +16,7 @@ fn registry() -> Registry {
         ("shop.Order", 1, "AVRO", ORDER),
         ("orders-key", 2, "AVRO", r#""string""#),
         ("orders-shop.Item", 3, "PROTOBUF", MESSAGES),
-        ("orders-value", 4, "JSON", r#"{"type":"object"}"#),
+        ("orders-value", 4, "JSON", r#"{"type":"object","properties":{"id":{"format":"uuid"}}}"#),
         ("orders-value", 5, "AVRO", "no schema"),
         (":.test:orders-value", 6, "AVRO", ORDER),
     ];
@@ -59,6 +59,8 @@ fn a_value_needs_a_schema_under_the_subject_of_the_strategy() {
     for (rules, value, refusal) in [
         (of_values(TopicName), frame(1, b"anything"), None),
         (of_values(TopicName), frame(5, b""), None),
+        (decoding, frame(4, br#"{"id":"1"}"#), None),
+        (SchemaValidation { checks_formats: true, ..decoding }, frame(4, br#"{"id":"1"}"#), Some("the format uuid")),
         (of_values(TopicName), Vec::new(), Some("names no schema")),
         (of_values(TopicName), b"plain text".to_vec(), Some("names no schema")),
         (of_values(TopicName), frame(2, b""), Some("schema 2, which is not registered under orders-value.")),

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use raftsman_broker::schemas::large;
 use raftsman_client::ConsumerRecord;
 use raftsman_schemas::Schema;
 use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Unframed};
-use raftsman_schemas::registry::{Registry, SchemaHandle, Subject};
+use raftsman_schemas::registry::{Registry, SchemaHandle, Subject, Version};
 use raftsman_types::{SubjectNameStrategy, is_internal_topic};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
@@ -68,6 +69,9 @@ impl<'a> Decoder<'a> {
         if is_internal_topic(&record.topic) && self.is_readable {
             return;
         }
+        for part in [Part::Key, Part::Value] {
+            self.parse_if_large(record, part).await;
+        }
         let is_unknown = |part| matches!(framed(record, part), Ok(Some(it)) if !self.is_certain(record, part, it.id));
         if !self.fresh.initialized() && (is_unknown(Part::Key) || is_unknown(Part::Value)) {
             let catch_up = || async {
@@ -77,6 +81,29 @@ impl<'a> Decoder<'a> {
             };
             self.fresh.get_or_init(catch_up).await;
         }
+    }
+
+    /// Fills the cache, so that [`look_up`](Self::look_up) does not parse a large schema on this thread.
+    async fn parse_if_large(&self, record: &ConsumerRecord, part: Part) -> Option<Arc<Schema>> {
+        let id = framed(record, part).ok()??.id;
+        let registry = self.registry().filter(|_| !self.lookups.lock().contains_key(&(part == Part::Key, id)))?.clone();
+        let version = self.find(&registry, record, part, id).filter(|it| registry.is_large(it))?.clone();
+        large::run(move || registry.parse(&version).ok()).await.ok()?
+    }
+
+    fn registry(&self) -> Option<&Arc<Registry>> {
+        self.fresh.get().and_then(|fresh| fresh.as_ref().ok()).or(self.current.as_ref())
+    }
+
+    fn find<'r>(
+        &self,
+        registry: &'r Registry,
+        record: &ConsumerRecord,
+        part: Part,
+        id: SchemaId,
+    ) -> Option<&'r Version> {
+        let near = Subject::of_record(SubjectNameStrategy::TopicName, &record.topic, part, || None)?;
+        registry.find(id, &near, |subject| self.schemas.may_read(subject))
     }
 
     fn is_certain(&self, record: &ConsumerRecord, part: Part, id: SchemaId) -> bool {
@@ -120,10 +147,9 @@ impl<'a> Decoder<'a> {
     }
 
     fn look_up(&self, record: &ConsumerRecord, part: Part, id: SchemaId) -> Lookup {
-        let registry = self.fresh.get().and_then(|fresh| fresh.as_ref().ok()).or(self.current.as_ref())?;
+        let registry = self.registry()?;
         let find = || {
-            let near = Subject::of_record(SubjectNameStrategy::TopicName, &record.topic, part, || None)?;
-            let version = registry.find(id, &near, |subject| self.schemas.may_read(subject))?;
+            let version = self.find(registry, record, part, id)?;
             let usable = |schema| Arc::new(SchemaHandle::new(registry, version, &schema));
             Some(self.schemas.parse(registry, version).map(usable))
         };

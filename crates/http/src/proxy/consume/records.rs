@@ -104,7 +104,7 @@ impl Page<'_> {
     /// the page, and is an error only as the first of one.
     async fn fill(&mut self, session: &mut Session, end_of_turn: Instant) -> Result<(), Failure> {
         let mut until = end_of_turn;
-        while self.room > 0 && Instant::now() < until {
+        while self.room > 0 && self.json.len() < JSON_BYTES_MAX && Instant::now() < until {
             let records = session.fetch(until, self.room).await?;
             for of_topic in records.chunk_by(|a, b| a.topic == b.topic) {
                 // Brokers know the address from which the instance was created, not this request's.

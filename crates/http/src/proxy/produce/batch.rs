@@ -39,24 +39,25 @@ pub(crate) async fn produce(call: Call, body: Body) -> Answer {
     let is_used = |field: usize| given.iter().any(|record| record[field].json.is_some());
     let keys = choose(Part::Key, is_used(0), format, key_schema, key_id)?;
     let values = choose(Part::Value, is_used(1), format, value_schema, value_id)?;
+    charge.add(&user, keys.memory() + values.memory()).await?;
     let placement = Placement::new(find_topic(&call).await?);
     let keys = Encoder::new(&call, Part::Key, &keys).await?;
     let values = Encoder::new(&call, Part::Value, &values).await?;
     let mut records = Vec::new();
     for (index, [key, value, partition, header_list]) in given.into_iter().enumerate() {
-        let encode = || {
+        let encoding = async {
             let record = ProducerRecord {
                 topic: placement.topic.name.clone(),
                 partition: in_path.or(partition.number()?),
                 timestamp_ms: None,
-                key: keys.encode(key)?,
-                value: values.encode(value)?,
+                key: keys.encode(key).await?,
+                value: values.encode(value).await?,
                 headers: headers(header_list)?,
             };
             Ok((placement.partition(&record)?, record))
         };
         let placed =
-            encode().map_err(|it: Failure| Failure::new(it.code, format!("record {index}: {}", it.message)))?;
+            encoding.await.map_err(|it: Failure| Failure::new(it.code, format!("record {index}: {}", it.message)))?;
         charge.add(&user, memory_of(&placed.1)).await?;
         records.push(placed);
     }
@@ -117,7 +118,7 @@ impl Outcomes {
     }
 
     fn into_answer(mut self, encoders: [Encoder; 2], charge: Charge) -> Response {
-        let [key_id, value_id] = encoders.map(|encoder| json!(encoder.schema.map(|(version, _)| version.id)));
+        let [key_id, value_id] = encoders.map(|encoder| json!(encoder.schema.map(|schema| schema.version.id)));
         self.json.insert_str(0, r#"{"offsets":["#);
         self.json += &format!(r#"],"key_schema_id":{key_id},"value_schema_id":{value_id}}}"#);
         (self.status, Body::from(charge.into_answer(self.json))).into_response()

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_broker::schemas::RestRequest;
+use raftsman_broker::schemas::{RestRequest, large};
 use raftsman_schemas::registry::wire::{self, Part, SchemaId};
-use raftsman_schemas::registry::{Registry, Subject, Version};
-use raftsman_schemas::{Format, Schema};
+use raftsman_schemas::registry::{Registry, SMALL_TEXT_BYTES, SchemaHandle, Subject};
+use raftsman_schemas::{Format, Schema, is_large_json};
 use raftsman_types::SubjectNameStrategy;
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
 use crate::proxy::answer::Failure;
 use crate::proxy::call::{Call, escape};
@@ -18,6 +19,9 @@ use crate::proxy::media::DataFormat;
 
 const INVALID_SCHEMA: u16 = 42205;
 const REGISTRY_FAILED: u16 = 40801;
+
+/// A large value is copied for another thread, which is not charged to its user.
+static LARGE_VALUES: Semaphore = Semaphore::const_new(1);
 
 /// What a request says about its keys or its values. If it says nothing, the latest schema of the
 /// topic's subject is meant.
@@ -31,9 +35,16 @@ pub(super) struct Choice {
     pub text: Option<String>,
 }
 
+impl Choice {
+    /// Registering a schema copies its text into a request, a submission and a record.
+    pub fn memory(&self) -> usize {
+        4 * self.text.iter().chain(&self.subject).map(String::len).sum::<usize>()
+    }
+}
+
 pub(super) struct Encoder {
     pub format: DataFormat,
-    pub schema: Option<(Version, Arc<Schema>)>,
+    pub schema: Option<Arc<SchemaHandle>>,
 }
 
 impl Encoder {
@@ -53,23 +64,27 @@ impl Encoder {
             (Some(_), None) => return Err(Failure::new(422, "a schema needs its type: AVRO, PROTOBUF or JSONSCHEMA")),
             (text, format) => format.zip(text),
         };
-        let subject = subject(call.parameter("topic"), part, choice, text)?;
+        let subject = subject(call.parameter("topic"), part, choice, text).await?;
         let id = match text {
             Some((format, text)) => Some(register(call, &subject, format, text).await?),
             None => choice.id,
         };
-        let (version, schema) = find(call, &subject, id, choice.version).await?;
-        Ok(Encoder { format: DataFormat::Schema(schema.format()), schema: Some((version, schema)) })
+        find(call, &subject, id, choice.version).await
     }
 
     /// Null stays null in all formats.
-    pub fn encode(&self, data: Field<'_>) -> Result<Option<Bytes>, Failure> {
+    pub async fn encode(&self, data: Field<'_>) -> Result<Option<Bytes>, Failure> {
         let bytes = match (&self.schema, data.json, self.format) {
-            (Some((Version { id, .. }, schema)), Some(json), _) => {
-                let misfit = |why| format!("Object does not fit to stored schema {id}: {why}");
-                let payload = schema.encode(json.as_str()).map_err(|why| Failure::new(INVALID_SCHEMA, misfit(why)))?;
-                Some(wire::frame(*id, &payload))
+            (Some(handle), Some(json), _) if is_large_json(json.as_str().as_bytes()) => {
+                let _turn = LARGE_VALUES.acquire().await;
+                let (handle, json) = (handle.clone(), json.as_str().to_owned());
+                Some(
+                    large::run(move || framed(&handle, &json))
+                        .await
+                        .map_err(|_| Failure::new(500, large::FAILED))??,
+                )
             }
+            (Some(handle), Some(json), _) => Some(framed(handle, json.as_str())?),
             (.., DataFormat::Binary) => data.base64()?,
             (.., DataFormat::Text) => data.text()?.map(String::into_bytes),
             (_, json, _) => json.map(RawJson::compact),
@@ -78,17 +93,29 @@ impl Encoder {
     }
 }
 
-fn subject(topic: &str, part: Part, choice: &Choice, text: Option<(Format, &str)>) -> Result<Subject, Failure> {
+fn framed(handle: &SchemaHandle, json: &str) -> Result<Vec<u8>, Failure> {
+    let (id, schema) = (handle.version.id, handle.schema().map_err(|why| Failure::new(INVALID_SCHEMA, why.0))?);
+    let misfit = |why| Failure::new(INVALID_SCHEMA, format!("Object does not fit to stored schema {id}: {why}"));
+    Ok(wire::frame(id, &schema.encode(json).map_err(misfit)?))
+}
+
+async fn subject(topic: &str, part: Part, choice: &Choice, text: Option<(Format, &str)>) -> Result<Subject, Failure> {
     if let Some(subject) = &choice.subject {
         return Ok(Subject::new(subject));
     }
     // An id is found under any subject.
     let strategy = if choice.id.is_some() { SubjectNameStrategy::TopicName } else { choice.strategy };
     let text = text.filter(|_| strategy != SubjectNameStrategy::TopicName);
-    let schema = text.map(|(format, text)| Schema::parse(format, text, &[])).transpose();
-    let schema = schema.map_err(|why| Failure::new(INVALID_SCHEMA, format!("the schema is invalid: {why}")))?;
-    // In Protobuf, this payload means the first message.
-    Subject::of_record(strategy, topic, part, || schema?.record_name(&[0]))
+    let mut name = None;
+    if let Some((format, text)) = text {
+        let (is_large, text) = (text.len() > SMALL_TEXT_BYTES, text.to_owned());
+        // In Protobuf, this payload means the first message.
+        let parse = move || Schema::parse_stored(format, &text, &[]).map(|schema| schema.record_name(&[0]));
+        let parsed =
+            if is_large { large::run(parse).await.map_err(|_| Failure::new(500, large::FAILED))? } else { parse() };
+        name = parsed.map_err(|why| Failure::new(INVALID_SCHEMA, format!("the schema is invalid: {why}")))?;
+    }
+    Subject::of_record(strategy, topic, part, || name)
         .ok_or_else(|| Failure::new(422, "this subject_name_strategy needs a schema with a name: name the subject"))
 }
 
@@ -117,12 +144,7 @@ async fn register(call: &Call, subject: &Subject, format: Format, text: &str) ->
 }
 
 /// A schema that the caller may not read is refused like a missing one.
-async fn find(
-    call: &Call,
-    subject: &Subject,
-    id: Option<i32>,
-    number: Option<i32>,
-) -> Result<(Version, Arc<Schema>), Failure> {
+async fn find(call: &Call, subject: &Subject, id: Option<i32>, number: Option<i32>) -> Result<Encoder, Failure> {
     let service = &call.proxy.schemas;
     let may_read = |subject: &Subject| service.may_read(&call.caller, subject);
     let look_up = |registry: &Registry| match id {
@@ -146,7 +168,13 @@ async fn find(
         let why = "has rules, such as checks or the encryption of fields, which the proxy cannot run";
         return Err(invalid(format!("schema {} {why}", version.id)));
     }
+    if let Some(prepared) = large::prepare(&registry, &version) {
+        prepared.await.map_err(|_| Failure::new(500, large::FAILED))?;
+    }
     let unusable = |why| invalid(format!("schema {} cannot be used: {why}", version.id));
     let schema = registry.parse_visible(&version, may_read).map_err(unusable)?;
-    Ok((version, schema))
+    Ok(Encoder {
+        format: DataFormat::Schema(schema.format()),
+        schema: Some(Arc::new(SchemaHandle::new(&registry, &version, &schema))),
+    })
 }

@@ -37,6 +37,7 @@ const UNREAD_LINES: usize = 20_000;
 const LINE_BYTES: usize = 768;
 /// How long a stream keeps its schemas and partitions before it looks them up again.
 const REFRESH: Duration = Duration::from_secs(1);
+const KEPT_CHOICE_BYTES: usize = 256 << 10;
 const STRATEGIES: [(&str, SubjectNameStrategy); 3] = [
     ("TOPIC_NAME", SubjectNameStrategy::TopicName),
     ("RECORD_NAME", SubjectNameStrategy::RecordName),
@@ -107,6 +108,7 @@ impl Objects {
             charge.add_within(PATIENCE, user, piece.len() + end.map_or(0, |_| LINE_BYTES)).await?;
             object.extend_from_slice(&piece);
             if end.is_some() {
+                object.shrink_to_fit();
                 return Ok(Some((object, charge)));
             }
             if splitter.is_inside_object() {
@@ -166,8 +168,8 @@ impl Writer {
             partition: partition.number()?,
             timestamp_ms: Some(time.timestamp_millis()),
             headers: headers(header_list)?,
-            key: self.encode(Part::Key, key, &mut answer).await?,
-            value: self.encode(Part::Value, value, &mut answer).await?,
+            key: self.encode(Part::Key, key, &mut answer, charge).await?,
+            value: self.encode(Part::Value, value, &mut answer, charge).await?,
         };
         let partition = self.placement.partition(&record)?;
         answer["partition_id"] = partition.into();
@@ -176,7 +178,13 @@ impl Writer {
     }
 
     /// Also describes the key or value in `answer`.
-    async fn encode(&mut self, part: Part, given: Field<'_>, answer: &mut Value) -> Result<Option<Bytes>, Failure> {
+    async fn encode(
+        &mut self,
+        part: Part,
+        given: Field<'_>,
+        answer: &mut Value,
+        charge: &mut Charge,
+    ) -> Result<Option<Bytes>, Failure> {
         let names = ["type", "subject", "subject_name_strategy", "schema_id", "schema_version", "schema", "data"];
         let [format, subject, strategy, id, version, text, data] = given.fields(names)?;
         if data.json.is_none() {
@@ -193,13 +201,17 @@ impl Writer {
         let last = &mut self.encoders[part as usize];
         let encoder = match last.take() {
             Some((known, encoder)) if known == choice => encoder,
-            _ => Encoder::new(&self.call, part, &choice).await?,
+            _ => {
+                charge.add(&self.user, choice.memory()).await?;
+                Encoder::new(&self.call, part, &choice).await?
+            }
         };
-        let (_, encoder) = last.insert((choice, encoder));
-        let bytes = encoder.encode(data)?;
+        // An idle stream is not charged for what it keeps.
+        let encoder = if choice.memory() <= KEPT_CHOICE_BYTES { &last.insert((choice, encoder)).1 } else { &encoder };
+        let bytes = encoder.encode(data).await?;
         let described = &mut answer[if part == Part::Key { "key" } else { "value" }];
         *described = json!({ "type": encoder.format.name().to_uppercase(), "size": bytes.as_ref().map(Bytes::len) });
-        if let Some((version, _)) = &encoder.schema {
+        if let Some(version) = encoder.schema.as_ref().map(|schema| &schema.version) {
             described["subject"] = version.subject.as_str().into();
             described["schema_id"] = version.id.into();
             described["schema_version"] = version.number.into();

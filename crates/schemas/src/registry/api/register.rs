@@ -13,7 +13,7 @@ use super::{Call, ok};
 use crate::avro::Checks;
 use crate::registry::content::{Fingerprint, md5_of};
 use crate::registry::contract::Contract;
-use crate::registry::parsing::{Imports, parse};
+use crate::registry::parsing::{Imports, SMALL_TEXT_BYTES, parse};
 use crate::registry::record::Key;
 use crate::registry::settings::Mode;
 use crate::registry::{Content, Guid, Object, Record, Reference, Version, object};
@@ -218,6 +218,9 @@ impl<'a> Call<'a> {
             Some(false) => Checks::None,
             None => Checks::Names,
         };
+        if text.len() > SMALL_TEXT_BYTES {
+            self.registry.cache.make_room(text.len());
+        }
         match parse(checks, format, text, imports) {
             Err(flaw) if format == Format::Avro => Ok((parse(Checks::None, format, text, imports)?, Some(flaw))),
             parsed => Ok((parsed?, None)),

@@ -1,0 +1,44 @@
+//! One thread for work on large schemas and values.
+//!
+//! The allocator keeps up to 64 MiB of freed memory for each thread that has used it. On a pool of
+//! threads, such work would therefore add up even if it ran one piece at a time.
+
+use std::sync::{Arc, LazyLock, mpsc};
+
+use raftsman_net::panics::contain;
+use raftsman_schemas::Schema;
+use raftsman_schemas::registry::{Registry, Version};
+use tokio::sync::oneshot;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// Callers limit its length with their own permits.
+static QUEUE: LazyLock<mpsc::Sender<Job>> = LazyLock::new(|| {
+    let (queue, jobs) = mpsc::channel::<Job>();
+    let run = move || jobs.into_iter().for_each(|job| _ = contain("work on a large schema or value", job));
+    if let Err(error) = std::thread::Builder::new().name("large-schemas".to_owned()).spawn(run) {
+        tracing::error!("the thread for large schemas and values cannot be started: {error}");
+    }
+    queue
+});
+
+/// Why the result of [`run`] is missing.
+pub const FAILED: &str = "work on a large schema or value failed: see the broker's log";
+
+/// Skips the work if the receiver is dropped before the work begins.
+pub fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> oneshot::Receiver<T> {
+    let (sender, receiver) = oneshot::channel();
+    // If the job cannot be queued, it is dropped, and the receiver gets an error.
+    drop(QUEUE.send(Box::new(move || {
+        if !sender.is_closed() {
+            drop(sender.send(work()));
+        }
+    })));
+    receiver
+}
+
+/// Puts a large schema into the cache, ready to check values. Its user reports any error.
+pub fn prepare(registry: &Registry, version: &Version) -> Option<oneshot::Receiver<Option<Arc<Schema>>>> {
+    let (registry, version) = registry.is_large(version).then(|| (registry.clone(), version.clone()))?;
+    Some(run(move || registry.parse(&version).inspect(|schema| drop(schema.validate(b""))).ok()))
+}
