@@ -1,6 +1,7 @@
 //! Secured clusters of real processes: TLS, authentication and ACLs.
 
 mod closing;
+mod comparison;
 mod console;
 mod failover;
 mod kafkas_files;

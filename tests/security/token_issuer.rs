@@ -8,7 +8,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use raftsman_testkit::ProcessNode;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
-use serde_json::json;
+use serde_json::{Value, json};
 
 pub const LOGIN_MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;";
 const VALIDATOR: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
@@ -43,9 +43,16 @@ impl TokenIssuer {
 
     /// A token that is valid for an hour.
     pub fn token(&self, user: &str) -> String {
+        self.token_with("sub", &json!(user))
+    }
+
+    /// A token for ann with one claim changed. Null removes the claim.
+    pub fn token_with(&self, claim: &str, value: &Value) -> String {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is after 1970").as_secs();
         let header = json!({"alg": "ES256", "typ": "JWT", "kid": KEY_ID});
-        let claims = json!({"iss": ISSUER, "aud": AUDIENCE, "sub": user, "iat": now, "exp": now + 3_600});
+        let mut claims = json!({"iss": ISSUER, "aud": AUDIENCE, "sub": "ann", "iat": now, "exp": now + 3_600});
+        claims[claim] = value.clone();
+        claims.as_object_mut().expect("the claims are an object").retain(|_, value| !value.is_null());
         let signed = [header, claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
         let signature = self.key.sign(&SystemRandom::new(), signed.as_bytes()).expect("the key signs");
         format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature))

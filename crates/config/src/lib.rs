@@ -19,9 +19,11 @@ mod tests;
 pub use authorizer::with_own_users;
 pub use bearer_token::BearerToken;
 pub use console::ConsoleConfig;
-pub use input::{ConfigError, Settings, Source, Warning, process_environment, read_text, resolve_placeholders};
+pub use input::{
+    ConfigError, JavaOptions, Settings, Source, Warning, process_environment, read_text, resolve_placeholders,
+};
 pub use listeners::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
 pub use listeners::{Endpoint, ListenerMap, VoterAddress, client_login, join_host_port, parse_host_port};
-pub use listeners::{NodeTraffic, login, sasl_server};
+pub use listeners::{NodeTraffic, is_generated, login, sasl_differences, sasl_server};
 pub use rest::{ProxyOptions, RestListener};
 pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig};

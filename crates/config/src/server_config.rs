@@ -86,7 +86,12 @@ impl ServerConfig {
         let roles = Roles { broker: named.contains(&"broker"), controller: named.contains(&"controller") };
         let node_id = node_id(&settings)?;
         let wanted = RolesWanted { broker: roles.broker, controller: roles.controller };
-        let listeners = ListenerMap::derive(&settings, wanted, || own_host(settings.has_file()), warnings)?;
+        let listeners = ListenerMap::derive(
+            &settings,
+            wanted,
+            |is_requested| own_host(is_requested || settings.has_file()),
+            warnings,
+        )?;
         let authorizer = authorizer::derive(&settings, warnings)?;
         let own = listeners.controller.as_ref().zip(listeners.controller_advertised.as_ref());
         let quorum = Quorum::derive(&settings, node_id, roles.controller, own)?;
@@ -159,7 +164,9 @@ impl ServerConfig {
     /// The host under which others connect to one of this node's listeners for Kafka's protocol.
     pub fn host_of(&self, listener: &str) -> Option<&str> {
         let Some(of_controller) = self.listeners.controller_advertised.as_ref().filter(|l| l.name == listener) else {
-            return self.advertised(listener).map(|endpoint| endpoint.host.as_str());
+            let mut secondary = self.listeners.secondary_controllers.iter().map(|(_, advertised)| advertised);
+            let endpoint = self.advertised(listener).or_else(|| secondary.find(|it| it.name == listener));
+            return endpoint.map(|endpoint| endpoint.host.as_str());
         };
         let as_voter = self.voters.iter().find(|voter| voter.node_id == self.node_id);
         Some(as_voter.map_or(&of_controller.host, |voter| &voter.host))
@@ -258,12 +265,12 @@ fn health_listener(settings: &Settings) -> Result<Option<(String, u16)>, ConfigE
 
 /// The host that is advertised when none is configured: this machine's name, as in Kafka. It is
 /// `localhost` if that name does not resolve, or if the node was started without a file, which is
-/// usually done to try it out.
-fn own_host(has_file: bool) -> String {
+/// usually done to try it out, and `advertised.listeners` does not ask for the name.
+fn own_host(wants_name: bool) -> String {
     let resolves = |name: &str| (name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some());
     let name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     match name.trim() {
-        name if has_file && !name.is_empty() && resolves(name) => name.to_owned(),
+        name if wants_name && !name.is_empty() && resolves(name) => name.to_owned(),
         _ => "localhost".to_owned(),
     }
 }

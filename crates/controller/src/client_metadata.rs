@@ -10,19 +10,21 @@ use crate::raft::Quorum;
 /// Publishes the stored image immediately. The returned future publishes every image from the
 /// catch-up on, and decides whether connections from before it stay open.
 pub(crate) fn publish_metadata(quorum: Arc<Quorum>, clients: KafkaClients) -> impl Future<Output = ()> {
-    let KafkaClients { security, publish, .. } = clients;
+    let KafkaClients { security, publish, secondary, .. } = clients;
     let stored = quorum.feed().image();
-    let tls = security.tls.map(|tls| (tls.config(), tls));
-    publish(stored.clone());
+    let listeners = secondary.iter().map(|listener| &listener.security).chain([&security]);
+    let has_sasl = listeners.clone().any(|listener| listener.sasl.is_some());
+    let tls: Vec<_> = listeners.filter_map(|listener| listener.tls.clone()).map(|tls| (tls.config(), tls)).collect();
+    publish(stored.clone(), false);
     async move {
         quorum.wait_until_caught_up().await;
         let mut versions = quorum.feed().watch_version();
         let current = quorum.feed().image();
-        let mut are_valid = security.sasl.is_none() || keeps_credentials(&stored, &current);
+        let mut are_valid = !has_sasl || keeps_credentials(&stored, &current);
         drop(stored);
-        publish(current);
+        publish(current, true);
         let resolving = async {
-            if let Some((initial, tls)) = &tls {
+            for (initial, tls) in &tls {
                 tls.wait_until_current().await;
                 are_valid &= Arc::ptr_eq(initial, &tls.config());
             }
@@ -30,7 +32,7 @@ pub(crate) fn publish_metadata(quorum: Arc<Quorum>, clients: KafkaClients) -> im
         };
         let publishing = async {
             while versions.changed().await.is_ok() {
-                publish(quorum.feed().image());
+                publish(quorum.feed().image(), true);
             }
         };
         tokio::join!(resolving, publishing);

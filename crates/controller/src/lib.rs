@@ -42,7 +42,7 @@ mod metrics;
 mod raft;
 mod service;
 
-pub use config::{ControllerConfig, KafkaClients, ListenerLimits, RaftTimings, Voter};
+pub use config::{ControllerConfig, KafkaClients, ListenerLimits, RaftTimings, SecondaryListener, Voter};
 pub use controller::{Controller, ControllerHandle, StartError};
 pub use health::ControllerHealth;
 pub use metrics::{ClusterMeasures, ControllerMeasures, ControllerMetrics};

@@ -51,7 +51,7 @@ pub use liveness::ping_interval;
 pub use metrics::{ListenerMetrics, NetworkMetrics};
 pub use provisional::ProvisionalAuth;
 pub use raftsman_sasl::Mechanism;
-pub use raftsman_tls::{ClientAuth, ClientTls, ServerTls, TlsSettings};
+pub use raftsman_tls::{ClientAuth, ClientTls, ServerTls, Side as TlsSide, TlsSettings};
 pub use root_cause::root_cause;
 pub use sasl::{KeySource, SaslServer, SaslSettings};
 pub use stream::Stream;

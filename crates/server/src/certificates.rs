@@ -19,7 +19,11 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 /// Every use of TLS by a node.
 #[derive(Clone, Default)]
-pub(crate) struct Certificates(Vec<Use>);
+pub(crate) struct Certificates {
+    uses: Vec<Use>,
+    /// The controller's metadata once it has caught up. A node without a broker finds its dynamic stores there.
+    pub controller_metadata: MetadataCache,
+}
 
 #[derive(Clone)]
 struct Use {
@@ -40,9 +44,9 @@ impl Certificates {
     pub fn serve(&mut self, config: &ServerConfig, name: &str) -> Result<Arc<ServerTls>, ConfigError> {
         let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
         let tls = ServerTls::new(&format!("listener {name}"), settings.clone()).map_err(|why| refused(name, why))?;
-        tls.set_current(!config.roles.broker || settings.client_auth() == ClientAuth::None);
+        tls.set_current(settings.client_auth() == ClientAuth::None);
         let (tls, hosts) = (Arc::new(tls), config.host_of(name).map(str::to_owned).into_iter().collect());
-        self.0.push(Use { listener: name.to_owned(), settings, side: Side::Server(tls.clone(), hosts) });
+        self.uses.push(Use { listener: name.to_owned(), settings, side: Side::Server(tls.clone(), hosts) });
         Ok(tls)
     }
 
@@ -51,13 +55,13 @@ impl Certificates {
         let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
         let tls = ClientTls::new(&format!("connections to listener {name}"), settings.clone());
         let tls = Arc::new(tls.map_err(|why| refused(name, why))?);
-        self.0.push(Use { listener: name.to_owned(), settings, side: Side::Client(tls.clone()) });
+        self.uses.push(Use { listener: name.to_owned(), settings, side: Side::Client(tls.clone()) });
         Ok(tls)
     }
 
     /// The user that this node's certificate names, if the listener asks for certificates.
     pub fn own_user(&self, name: &str) -> Option<String> {
-        self.0.iter().find_map(|used| match &used.side {
+        self.uses.iter().find_map(|used| match &used.side {
             Side::Server(tls, _) if used.listener == name && used.settings.client_auth() != ClientAuth::None => {
                 tls.own_principal()
             }
@@ -67,46 +71,65 @@ impl Certificates {
 
     /// The listeners with TLS, by name.
     pub fn served(&self) -> Vec<(String, Arc<ServerTls>)> {
-        let served = self.0.iter().filter_map(|used| match &used.side {
+        let served = self.uses.iter().filter_map(|used| match &used.side {
             Side::Server(tls, _) => Some((used.listener.clone(), tls.clone())),
             Side::Client(_) => None,
         });
         served.collect()
     }
 
-    /// Lets the broker check stores before they are altered.
+    /// Lets the node check stores before they are altered.
     pub fn stores(&self, config: &ServerConfig) -> Arc<dyn Stores> {
-        Arc::new(ServedStores { config: config.clone(), served: self.served() })
+        Arc::new(ServedStores { config: config.clone(), uses: self.uses.clone() })
     }
 
-    /// Replaces keys and certificates when their files change, or the settings of the broker in
-    /// `metadata`. Returns at once if the node has no TLS, and otherwise only if its runtime ends.
+    /// Replaces keys and certificates when their files change, or the node's dynamic settings.
+    /// `metadata` is the broker's. Returns at once if the node has no TLS, and otherwise only if its runtime ends.
     ///
     /// # Errors
     /// The first metadata replaces a truststore by one that cannot be used.
     pub async fn keep_current(mut self, config: ServerConfig, metadata: Option<MetadataCache>) -> Result<(), String> {
+        let metadata = metadata.unwrap_or_else(|| self.controller_metadata.clone());
         let (mut applied, mut warned) = (None, None::<Instant>);
-        while !self.0.is_empty() {
+        while !self.uses.is_empty() {
             let is_due = warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL);
             if is_due {
                 warned = Some(Instant::now());
             }
             let checking = tokio::task::spawn_blocking(move || {
-                self.0.iter().for_each(|used| used.check(is_due));
+                self.uses.iter().for_each(|used| used.check(is_due));
                 self
             });
             let Ok(checked) = checking.await else { break };
             self = checked;
-            let altering = next_altered(metadata.as_ref(), BrokerId(config.node_id), applied.as_ref());
+            let altering = next_altered(&metadata, BrokerId(config.node_id), applied.as_ref());
             if let Ok(altered) = tokio::time::timeout(CHECK_INTERVAL, altering).await {
                 self.alter(&config, &altered);
                 if applied.is_none() {
-                    self.0.iter().try_for_each(|used| used.activate(&config, &altered))?;
+                    self.uses.iter().try_for_each(|used| used.activate(&config, &altered))?;
                 }
                 applied = Some(altered);
             }
         }
         Ok(())
+    }
+
+    /// Logs the warnings of a starting node.
+    pub fn warn(&self) {
+        self.uses.iter().for_each(|used| used.check(true));
+    }
+
+    /// Why a listener's dynamic stores could not replace those of the file.
+    pub fn check_replacement(
+        &self,
+        config: &ServerConfig,
+        name: &str,
+        altered: &BTreeMap<String, String>,
+    ) -> Result<(), ConfigError> {
+        self.uses
+            .iter()
+            .filter(|used| used.listener == name)
+            .try_for_each(|used| used.check_replacement(config, altered))
     }
 
     /// Waits until every listener has the truststore that the metadata names.
@@ -117,7 +140,7 @@ impl Certificates {
     }
 
     fn alter(&mut self, config: &ServerConfig, altered: &BTreeMap<String, String>) {
-        for used in &mut self.0 {
+        for used in &mut self.uses {
             match tls_settings(&config.settings, &config.listeners, &used.listener, altered) {
                 Ok(settings) => used.settings = settings,
                 Err(error) => tracing::error!("cannot apply the dynamic TLS settings on this node: {error}"),
@@ -126,22 +149,21 @@ impl Certificates {
     }
 }
 
-/// Waits until a broker has metadata whose altered stores differ from `applied`, and returns them.
+/// Waits until a node has metadata whose altered stores differ from `applied`, and returns them.
 async fn next_altered(
-    metadata: Option<&MetadataCache>,
+    metadata: &MetadataCache,
     broker: BrokerId,
     applied: Option<&BTreeMap<String, String>>,
 ) -> BTreeMap<String, String> {
-    if let Some(mut images) = metadata.map(MetadataCache::subscribe) {
-        loop {
-            let image = images.borrow_and_update().clone();
-            let altered = altered_stores(&image, broker);
-            if image.version > 0 && Some(&altered) != applied {
-                return altered;
-            }
-            if images.changed().await.is_err() {
-                break;
-            }
+    let mut images = metadata.subscribe();
+    loop {
+        let image = images.borrow_and_update().clone();
+        let altered = altered_stores(&image, broker);
+        if image.version > 0 && Some(&altered) != applied {
+            return altered;
+        }
+        if images.changed().await.is_err() {
+            break;
         }
     }
     std::future::pending().await
@@ -158,15 +180,22 @@ impl Use {
         if let Some(key) =
             altered.keys().find(is_truststore).filter(|_| self.settings.client_auth() != ClientAuth::None)
         {
-            let settings = tls_settings(&config.settings, &config.listeners, name, altered);
-            let checked = settings.and_then(|new| tls.check_replacement(&new).map_err(|why| refused(name, why)));
-            checked.map_err(|error| {
+            self.check_replacement(config, altered).map_err(|error| {
                 format!("{key} was set with kafka-configs, and the stores cannot be loaded: {error}. Restore the files and restart the node")
             })?;
             self.check(false);
         }
         tls.set_current(true);
         Ok(())
+    }
+
+    fn check_replacement(&self, config: &ServerConfig, altered: &BTreeMap<String, String>) -> Result<(), ConfigError> {
+        let settings = tls_settings(&config.settings, &config.listeners, &self.listener, altered)?;
+        let checked = match &self.side {
+            Side::Server(tls, _) => tls.check_replacement(&settings),
+            Side::Client(tls) => tls.check_replacement(&settings),
+        };
+        checked.map_err(|why| refused(&self.listener, why))
     }
 
     /// Reloads what has changed. A new certificate is warned of even if no warning is due.
@@ -185,27 +214,25 @@ impl Use {
 
 struct ServedStores {
     config: ServerConfig,
-    served: Vec<(String, Arc<ServerTls>)>,
+    uses: Vec<Use>,
 }
 
 impl fmt::Debug for ServedStores {
     /// The settings have passwords.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(&self.served).finish()
+        f.debug_list().entries(self.uses.iter().map(|used| &used.listener)).finish()
     }
 }
 
 impl Stores for ServedStores {
-    fn check(&self, altered: &BTreeMap<String, String>) -> Result<(), String> {
-        let has_tls = |key: &str| self.served.iter().any(|(name, _)| listener::strip(key, name).is_some());
-        if let Some(key) = altered.keys().find(|key| !has_tls(key)) {
-            return Err(format!("{key} cannot protect anything: this broker has no such listener with TLS"));
+    fn check(&self, altered: &BTreeMap<String, String>, named: &[&str]) -> Result<(), String> {
+        let is_for = |key: &str, used: &Use| listener::strip(key, &used.listener).is_some();
+        let is_unused = |key: &str| altered.contains_key(key) && !self.uses.iter().any(|used| is_for(key, used));
+        if let Some(key) = named.iter().find(|key| is_unused(key)) {
+            return Err(format!("{key} cannot protect anything: this node has no such listener with TLS"));
         }
-        self.served.iter().try_for_each(|(name, tls)| {
-            let settings = tls_settings(&self.config.settings, &self.config.listeners, name, altered);
-            let checked = settings.and_then(|new| tls.check_replacement(&new).map_err(|why| refused(name, why)));
-            checked.map_err(|error| error.to_string())
-        })
+        let mut affected = self.uses.iter().filter(|used| named.iter().any(|key| is_for(key, used)));
+        affected.try_for_each(|used| used.check_replacement(&self.config, altered)).map_err(|error| error.to_string())
     }
 }
 

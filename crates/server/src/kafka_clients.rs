@@ -5,12 +5,12 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::BrokerConfig;
 use raftsman_broker::api::controllers::{ControllerApis, ControllerNode};
 use raftsman_broker::cluster::{MetadataCache, MetadataCredentials};
 use raftsman_broker::config::{ListenerConfig, NetworkConfig};
-use raftsman_config::ServerConfig;
-use raftsman_controller::KafkaClients;
+use raftsman_broker::{BoundListener, BrokerConfig};
+use raftsman_config::{ConfigError, ServerConfig};
+use raftsman_controller::{KafkaClients, SecondaryListener};
 use raftsman_net::{NetworkThreads, ProvisionalAuth};
 use raftsman_settings::node;
 use raftsman_types::BrokerId;
@@ -39,26 +39,36 @@ pub(crate) fn start(
     cluster_id: Option<&str>,
     name: &str,
     address: SocketAddr,
+    sockets: Vec<BoundListener>,
 ) -> Result<KafkaClients, StartError> {
     let settings = &config.settings;
     let of_brokers = network(settings, Machine::detect())?;
-    let (metadata, mut of_listener) = (MetadataCache::default(), security.of_listener(name)?);
-    let is_secured = !of_listener.is_open() || security.authorizer.is_configured();
-    of_listener.provisional = is_secured.then(ProvisionalAuth::default);
-    if let Some(sasl) = &of_listener.sasl {
-        sasl.use_credentials(Arc::new(MetadataCredentials::new(metadata.clone(), token_key(settings))));
+    let (metadata, current) = (MetadataCache::default(), security.certificates.controller_metadata.clone());
+    let mut listeners = vec![listener(config, security, name, &address.ip().to_string(), address.port())?];
+    for BoundListener { name, listener: socket } in &sockets {
+        let advertised = config.listeners.secondary_controllers.iter().find(|(it, _)| *it.name == **name);
+        let port = advertised.map(|(_, it)| it.port).filter(|port| *port != 0).unwrap_or(socket.local_addr()?.port());
+        listeners.push(listener(config, security, name, config.host_of(name).unwrap_or_default(), port)?);
     }
-    let listener = ListenerConfig {
-        name: Arc::from(name),
-        advertised_host: Arc::from(address.ip().to_string()),
-        advertised_port: address.port(),
-        security_protocol: config.listeners.protocols.require(settings, name)?,
-        security: of_listener.clone(),
-    };
+    let is_secured = listeners.iter().any(|it| !it.security.is_open()) || security.authorizer.is_configured();
+    let provisional = is_secured.then(ProvisionalAuth::default);
+    for ListenerConfig { security, .. } in &mut listeners {
+        security.provisional.clone_from(&provisional);
+        if let Some(sasl) = &security.sasl {
+            sasl.use_credentials(Arc::new(MetadataCredentials::new(metadata.clone(), token_key(settings))));
+        }
+    }
+    let secondary = sockets.into_iter().zip(&listeners[1..]).map(|(socket, listener)| SecondaryListener {
+        name: socket.name,
+        security: listener.security.clone(),
+        socket: Arc::new(socket.listener),
+    });
+    let (of_listener, secondary) = (listeners[0].security.clone(), secondary.collect());
     let node = BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
-        listeners: vec![listener],
+        listeners,
+        stores: Some(security.certificates.stores(config)),
         controller_endpoints: controllers(config, security, address),
         controller_security: security.to_controllers.clone(),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
@@ -81,7 +91,30 @@ pub(crate) fn start(
         listener: Arc::from(name),
         security: of_listener,
         threads: Arc::new(NetworkThreads::start(network, Arc::new(apis))?),
-        publish: Arc::new(move |image| metadata.publish(Arc::new(image))),
+        publish: Arc::new(move |image, is_current| {
+            let image = Arc::new(image);
+            if is_current {
+                current.publish(image.clone());
+            }
+            metadata.publish(image);
+        }),
+        secondary,
+    })
+}
+
+fn listener(
+    config: &ServerConfig,
+    security: &NodeSecurity,
+    name: &str,
+    host: &str,
+    port: u16,
+) -> Result<ListenerConfig, ConfigError> {
+    Ok(ListenerConfig {
+        name: Arc::from(name),
+        advertised_host: Arc::from(host),
+        advertised_port: port,
+        security_protocol: config.listeners.protocols.require(&config.settings, name)?,
+        security: security.of_listener(name)?,
     })
 }
 

@@ -20,7 +20,7 @@ use crate::logging;
 /// The keys, users and logins of a node, read from its files.
 pub(crate) struct NodeSecurity {
     /// This node's listeners for Kafka's protocol, by name.
-    listeners: BTreeMap<String, ListenerSecurity>,
+    pub listeners: BTreeMap<String, ListenerSecurity>,
     pub to_brokers: Security,
     pub to_controllers: Security,
     pub console: Option<Arc<ServerTls>>,
@@ -61,7 +61,12 @@ impl NodeSecurity {
             security.listen(config, &map.of_controllers, login.as_ref())?;
             own.extend(security.own_principals(config, &map.of_controllers, login.as_ref()));
         }
-        match security.dial(config, &map.inter_broker, NodeTraffic::InterBroker) {
+        for (listener, _) in &map.secondary_controllers {
+            security.listen(config, &listener.name, None)?;
+        }
+        let is_single = config.roles.broker && config.roles.controller && config.controller_endpoints().len() == 1;
+        let traffic = if is_single { NodeTraffic::SingleNode } else { NodeTraffic::InterBroker };
+        match security.dial(config, &map.inter_broker, traffic) {
             Ok((to_brokers, login)) => {
                 security.to_brokers = to_brokers;
                 for listener in &map.broker {

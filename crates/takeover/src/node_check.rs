@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_metadata::{ConfigResourceType, StaticSettings};
 use raftsman_protocol::Str;
-use raftsman_settings::{BrokerConfigScope, DynamicBrokerConfig, node};
+use raftsman_settings::{BrokerConfigScope, DynamicBrokerConfig, listener, node};
 use raftsman_types::{BrokerId, DirectoryId, listed};
 
 use crate::Findings;
@@ -33,7 +33,7 @@ pub struct NodeFacts<'a> {
     /// The listeners that the broker advertises, each with the code of its security protocol. Empty
     /// without that role.
     pub listeners: Vec<(&'a str, i16)>,
-    pub controller_listener: Option<(&'a str, i16)>,
+    pub controller_listeners: Vec<(&'a str, i16)>,
     pub file: &'a StaticSettings,
 }
 
@@ -47,12 +47,13 @@ pub fn check_node(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Findings {
     obstacles.extend(weaker(&node.listeners, of_broker.map(|it| (&it.name, it.security_protocol)).collect()));
     let of_controller = kafka.controllers.get(&node.node_id).into_iter().flat_map(|it| &it.end_points);
     let before = of_controller.map(|it| (&it.name, it.security_protocol)).collect();
-    obstacles.extend(weaker(node.controller_listener.as_slice(), before));
+    obstacles.extend(weaker(&node.controller_listeners, before));
+    obstacles.extend(only_dynamic(kafka, node));
     if !node.listeners.is_empty() {
-        obstacles.extend(only_dynamic(kafka, node));
         obstacles.extend(own_min_insync_replicas(kafka, node));
     }
-    Findings { obstacles, losses: revived_settings(kafka, node.file) }
+    obstacles.extend(revived_settings(kafka, node.file));
+    Findings { obstacles, losses: Vec::new() }
 }
 
 /// The refusal of a node without an authorizer in a cluster with ACLs.
@@ -89,6 +90,11 @@ fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
         let settings = kafka.configs.get(&(ConfigResourceType::Broker.code(), Str::from(name)));
         settings.into_iter().flatten().map(move |(key, value)| (key.as_str(), (value, scope)))
     };
+    // The settings of brokers' listeners do not concern a controller-only node.
+    let is_used = |key: &str| {
+        !node.listeners.is_empty()
+            || node.controller_listeners.iter().any(|(name, _)| listener::strip(key, name).is_some())
+    };
     let layers = layer(String::new(), BrokerConfigScope::Cluster)
         .chain(layer(node.node_id.to_string(), BrokerConfigScope::Broker));
     let in_force: BTreeMap<_, _> = layers.collect();
@@ -96,6 +102,7 @@ fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
         // The file's value has been resolved.
         let is_same = |given: &String| given.trim() == value.trim() || value.contains("${");
         is_protective(key)
+            && is_used(key)
             && DynamicBrokerConfig::validate(key, value, *scope).is_err()
             && !node.file.get(*key).is_some_and(is_same)
     });
@@ -123,7 +130,7 @@ fn own_min_insync_replicas(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Optio
     })
 }
 
-/// Settings that this Kafka ignores, and Raftsman does not.
+/// Settings that this Kafka ignores, and Raftsman does not. Each changes which records are kept.
 fn revived_settings(kafka: &KafkaMetadata, file: &StaticSettings) -> Vec<String> {
     let unclean = node::UNCLEAN_LEADER_ELECTION_ENABLE;
     let is_unclean = kafka
@@ -141,7 +148,9 @@ fn revived_settings(kafka: &KafkaMetadata, file: &StaticSettings) -> Vec<String>
     ];
     let revived = is_ignored.into_iter().filter(|(_, is_ignored)| *is_ignored);
     revived
-        .map(|(key, _)| format!("that Kafka ignores {key}: here it takes effect, so remove it unless you mean it"))
+        .map(|(key, _)| {
+            format!("this Kafka ignores {key}, but Raftsman applies it: remove it until after the takeover")
+        })
         .collect()
 }
 

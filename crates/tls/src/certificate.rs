@@ -7,7 +7,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use rustls::pki_types::{SignatureVerificationAlgorithm, UnixTime};
 use rustls::{CertificateError, sign};
 use x509_parser::certificate::X509Certificate;
-use x509_parser::extensions::{GeneralName, KeyUsage};
+use x509_parser::extensions::{GeneralName, KeyUsage, ParsedExtension, X509Extension};
+use x509_parser::public_key::PublicKey;
 use x509_parser::time::ASN1Time;
 use x509_parser::x509::X509Version;
 
@@ -52,6 +53,32 @@ impl<'a> Certificate<'a> {
     /// Whether it limits the names that it may vouch for.
     pub fn constrains_names(&self) -> bool {
         !matches!(self.name_constraints(), Ok(None))
+    }
+
+    /// Whether its name constraints include a directory name, which webpki cannot evaluate.
+    pub fn constrains_subjects(&self) -> bool {
+        let Ok(Some(constraints)) = self.name_constraints() else { return false };
+        let subtrees = constraints.value.permitted_subtrees.iter().chain(&constraints.value.excluded_subtrees);
+        subtrees.flatten().any(|subtree| matches!(subtree.base, GeneralName::DirectoryName(_)))
+    }
+
+    pub fn requires_explicit_policy(&self) -> bool {
+        self.policy_constraints().is_ok_and(|found| found.is_some_and(|it| it.value.require_explicit_policy.is_some()))
+    }
+
+    /// The type of its key, if signatures of that key cannot be verified.
+    pub fn unsupported_key(&self) -> Option<String> {
+        let key = self.public_key();
+        let curve = key.algorithm.parameters.as_ref().and_then(|it| it.as_oid().ok()).map(|oid| oid.to_id_string());
+        match (key.algorithm.algorithm.to_id_string().as_str(), curve.as_deref(), key.parsed()) {
+            (_, _, Ok(PublicKey::RSA(rsa))) if !(2048..=8192).contains(&rsa.key_size()) => {
+                Some(format!("RSA with {} bits", rsa.key_size()))
+            }
+            ("1.2.840.113549.1.1.1" | "1.3.101.112", ..) | (_, Some("1.2.840.10045.3.1.7" | "1.3.132.0.34"), _) => None,
+            ("1.2.840.10040.4.1", ..) => Some("DSA".to_owned()),
+            (_, Some("1.3.132.0.35"), _) => Some("EC on P-521".to_owned()),
+            (algorithm, curve, _) => Some(format!("of the kind {}", curve.unwrap_or(algorithm))),
+        }
     }
 
     /// Whether its key usages include this one, or are not limited.
@@ -157,6 +184,19 @@ impl<'a> Certificate<'a> {
             "1.2.840.10045.4.3.4" => Some("ECDSA and SHA-512"),
             _ => None,
         }
+    }
+}
+
+/// Whether this is a policy extension that cannot make Java reject a chain, even if it is critical.
+pub(crate) fn allows_any_policy(extension: &X509Extension<'_>) -> bool {
+    const ANY_POLICY: &[u8] = &[0x55, 0x1d, 0x20, 0];
+    match extension.parsed_extension() {
+        ParsedExtension::PolicyMappings(list) => list.mappings.iter().all(|it| {
+            it.issuer_domain_policy.as_bytes() != ANY_POLICY && it.subject_domain_policy.as_bytes() != ANY_POLICY
+        }),
+        ParsedExtension::PolicyConstraints(constraints) => constraints.require_explicit_policy.is_none(),
+        ParsedExtension::CertificatePolicies(_) | ParsedExtension::InhibitAnyPolicy(_) => true,
+        _ => false,
     }
 }
 

@@ -34,6 +34,11 @@ impl ClientTls {
             .map_err(|_| TlsError::new(format!("{host} is neither a host name nor an address, which TLS needs")))
     }
 
+    /// Like [`crate::ServerTls::check_replacement`].
+    pub fn check_replacement(&self, settings: &TlsSettings) -> Result<(), TlsError> {
+        self.0.replacement(settings).map(drop)
+    }
+
     /// Like [`crate::ServerTls::reload_if_changed`].
     pub fn reload_if_changed(&self, settings: &TlsSettings) -> bool {
         self.0.reload_if_changed(settings)
@@ -42,7 +47,15 @@ impl ClientTls {
 
 fn build(inputs: &Inputs, identities: Arc<Identities>) -> Result<ClientConfig, TlsError> {
     let verifier = ServerVerifier { trust: inputs.trust()?, accepts_any_host: inputs.settings.accepts_any_host };
-    let (provider, versions) = inputs.settings.provider();
+    client_config(&inputs.settings, verifier, identities)
+}
+
+pub(crate) fn client_config(
+    settings: &TlsSettings,
+    verifier: ServerVerifier,
+    identities: Arc<Identities>,
+) -> Result<ClientConfig, TlsError> {
+    let (provider, versions) = settings.provider();
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&versions)
         .map_err(|error| TlsError::new(error.to_string()))?

@@ -169,20 +169,16 @@ fn why_unusable(certificate: Option<&Certificate<'_>>) -> TlsError {
         return TlsError::new("the key has no certificate; add it, in PEM to the same file");
     };
     let subject = certificate.subject_name();
-    let key = certificate.public_key();
-    let curve = key.algorithm.parameters.as_ref().and_then(|curve| curve.as_oid().ok()).map(|oid| oid.to_id_string());
-    let kind = match (key.algorithm.algorithm.to_id_string().as_str(), curve.as_deref(), key.parsed()) {
-        (_, _, Ok(PublicKey::RSA(rsa))) if ![2048, 3072, 4096].contains(&rsa.key_size()) => {
-            format!("RSA with {} bits", rsa.key_size())
+    let kind = match certificate.public_key().parsed() {
+        Ok(PublicKey::RSA(rsa)) if ![2048, 3072, 4096].contains(&rsa.key_size()) => {
+            Some(format!("RSA with {} bits", rsa.key_size()))
         }
-        ("1.2.840.113549.1.1.1" | "1.3.101.112", ..) | (_, Some("1.2.840.10045.3.1.7" | "1.3.132.0.34"), _) => {
-            return TlsError::new(format!(
-                "the key does not belong to the certificate {subject}; use the key that it was issued for"
-            ));
-        }
-        ("1.2.840.10040.4.1", ..) => "DSA".to_owned(),
-        (_, Some("1.3.132.0.35"), _) => "EC on P-521".to_owned(),
-        (algorithm, curve, _) => format!("of the kind {}", curve.unwrap_or(algorithm)),
+        _ => certificate.unsupported_key(),
+    };
+    let Some(kind) = kind else {
+        return TlsError::new(format!(
+            "the key does not belong to the certificate {subject}; use the key that it was issued for"
+        ));
     };
     TlsError::new(format!(
         "the key of {subject} is {kind}, which is not supported; make one with RSA of 2048, 3072 or 4096 bits, EC on \

@@ -3,18 +3,21 @@
 //!
 //! [`TlsSettings`] are read from a listener's settings or a client's properties. [`ServerTls`] and
 //! [`ClientTls`] turn them into configurations for rustls, and replace those when the settings or
-//! the files change. What works with Java works here, unless its cryptography is outdated.
+//! the files change. `dry_run` finds what works with Java and not here.
 //!
 //! Reading order: `settings`; `store` (the file formats); `identity` (our own key and chain);
-//! `trust` (whether a peer's chain is accepted); `reload`; `server` and `client`.
+//! `trust` and `path` (whether a peer's chain is accepted); `reload`; `server` and `client`.
 
 mod authority;
 mod certificate;
 mod client;
+mod dry_run;
 mod error;
 mod explain;
 mod identity;
+mod java_regex;
 mod mapping;
+mod path;
 mod provider;
 mod reload;
 mod server;

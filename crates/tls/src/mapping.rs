@@ -5,6 +5,7 @@
 use fancy_regex::Regex;
 
 use crate::error::TlsError;
+use crate::java_regex;
 
 /// Rules that make a user's name of a certificate's subject. The first that matches counts.
 #[derive(Debug, Clone)]
@@ -92,7 +93,8 @@ fn next_rule(text: &str) -> Result<(Rule, &str), TlsError> {
                 _ => None,
             };
             let compile = |pattern: &str| Regex::new(pattern).map_err(|error| TlsError::new(error.to_string()));
-            let (pattern, whole) = (compile(pattern)?, compile(&format!(r"\A(?:{pattern})\z"))?);
+            let pattern = java_regex::translate(pattern)?;
+            let (pattern, whole) = (compile(&pattern)?, compile(&format!(r"\A(?:{pattern})\z"))?);
             let replacement = pieces(replacement, &pattern)?;
             let rule = Rule::Replace(Box::new(Replace { pattern, whole, replacement, change_case }));
             (rule, &rest[usize::from(change_case.is_some())..])
@@ -194,6 +196,45 @@ mod tests {
             ("RULE:.*/x/", "xx"),
         ] {
             assert_eq!(MappingRules::parse(rules).unwrap().apply(subject).as_deref(), Ok(name), "{rules}");
+        }
+    }
+
+    #[test]
+    fn patterns_match_as_in_java() {
+        for (pattern, matching, other) in [
+            (r"[\w-.]+", "a-b.c", "a/b"),
+            (r"[\w-_]+", "a-_", "a^"),
+            ("[a-c-e]", "-", "d"),
+            ("[+--]", ",", "."),
+            ("[]a~~]+", "]~", "b"),
+            ("[^]]", "a", "]"),
+            ("[a-z&&[^b]]", "a", "b"),
+            ("[[:alpha:]]", ":", "b"),
+            (r"\Qa.(\E+\Q$", "a.(($", "ab($"),
+            (r"[\Q^]\E]", "^", "a"),
+            (r"\\Q", r"\Q", "Q"),
+            (r"\w+", "Koln", "Köln"),
+            (r"(?U)\w+", "Köln", "a b"),
+            (r"[\W\d]", "ö", "a"),
+            (r"\p{Alpha}\p{Punct}", "a$", "ö$"),
+            (r"\p{IsLatin}\pL\p{javaLowerCase}", "öÖö", "öÖÖ"),
+            (r"a\hb\s", "a b ", "aab "),
+            (r"\<\=\@\>", "<=@>", "=@"),
+            (r"\0101\x42\u0043\x{44}", "ABCD", "abcd"),
+            ("(?i)k[a-c]ö", "KBö", "KBÖ"),
+            ("(?iu)ö", "Ö", "o"),
+            ("((?i)a)b", "Ab", "AB"),
+            ("(?i:[^a])", "b", "A"),
+            ("(?x) a [b c] # note", "ac", "a "),
+            ("a{1,2}+b*+c}]", "aac}]", "aaac}]"),
+            (r"(?<n>.)\k<n>\1", "aaa", "aab"),
+            (r".*(?<!b)\Z", "ba", "ab"),
+        ] {
+            let rules = MappingRules::parse(&format!("RULE:{pattern}/x/")).unwrap();
+            assert!(rules.apply(matching).is_ok() && rules.apply(other).is_err(), "{pattern}");
+        }
+        for invalid in ["[a", "a)", "[b-a]", r"[a-\w]", r"\y", r"\xg", "(?q)", &"[".repeat(100_000)] {
+            assert!(MappingRules::parse(&format!("RULE:{invalid}/x/")).is_err(), "{invalid}");
         }
     }
 

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use parking_lot::{Mutex, RwLock};
-use rustls::server::danger::ClientCertVerifier;
 use tracing::{info, warn};
 
 use crate::certificate::unix_time;
@@ -18,7 +17,7 @@ use crate::explain::{Side, explain};
 use crate::identity::{Identities, date_warning};
 use crate::settings::{ClientAuth, TlsSettings};
 use crate::store;
-use crate::trust::{ClientVerifier, Trust};
+use crate::trust::Trust;
 
 /// Everything that a configuration is made of.
 #[derive(PartialEq)]
@@ -29,13 +28,13 @@ pub(crate) struct Inputs {
 }
 
 impl Inputs {
-    fn read(settings: TlsSettings) -> Result<Inputs, TlsError> {
+    pub fn read(settings: TlsSettings) -> Result<Inputs, TlsError> {
         let keystore = settings.keystore.as_ref().map_or(Ok(Vec::new()), store::read)?;
         let truststore = settings.truststore.as_ref().map_or(Ok(Vec::new()), store::read)?;
         Ok(Inputs { settings, keystore, truststore })
     }
 
-    fn identities(&self) -> Result<Identities, TlsError> {
+    pub fn identities(&self) -> Result<Identities, TlsError> {
         let Some(settings) = &self.settings.keystore else { return Ok(Identities::default()) };
         let keys = store::keys(&self.keystore, settings);
         keys.and_then(|keys| Identities::new(&keys, SystemTime::now())).map_err(|error| error.about(settings))
@@ -75,11 +74,7 @@ impl<C> Loaded<C> {
         if settings.client_auth() == ClientAuth::None {
             return Ok(());
         }
-        let verifier = ClientVerifier::new(trust, settings.provider().0, true);
-        any(
-            Side::Server,
-            chains().map(|(own, issuers)| verifier.verify_client_cert(own, issuers, now).map(drop)).collect(),
-        )
+        any(Side::Server, chains().map(|(own, issuers)| trust.verify_client(own, issuers, now)).collect())
     }
 
     /// Peers know a node by its subject and hosts, so a replacement that loses them locks it out.

@@ -78,6 +78,15 @@ impl ServerTls {
                 "every CA that this system trusts can issue certificates for clients; set {TRUSTSTORE_LOCATION}"
             ));
         }
+        if settings.client_auth() != ClientAuth::None
+            && let Ok(trust) = current.inputs.trust()
+        {
+            warnings.extend(trust.certificates().filter(Certificate::constrains_names).map(|ca| {
+                let effect =
+                    if ca.constrains_subjects() { "ignored, as in Kafka" } else { "enforced, unlike in Kafka" };
+                format!("the name constraints of the trusted CA {} are {effect}", ca.subject_name())
+            }));
+        }
         warnings.iter().map(|warning| format!("{}: {warning}", self.stores.label)).collect()
     }
 
@@ -96,13 +105,13 @@ fn build(inputs: &Inputs, identities: Arc<Identities>) -> Result<ServerConfig, T
         )));
     }
     let (provider, versions) = settings.provider();
-    let builder = ServerConfig::builder_with_provider(provider.clone())
+    let builder = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&versions)
         .map_err(|error| TlsError::new(error.to_string()))?;
     let builder = match settings.client_auth() {
         ClientAuth::None => builder.with_no_client_auth(),
         auth => {
-            let verifier = ClientVerifier::new(inputs.trust()?, provider, auth == ClientAuth::Required);
+            let verifier = ClientVerifier::new(inputs.trust()?, auth == ClientAuth::Required);
             builder.with_client_cert_verifier(Arc::new(verifier))
         }
     };

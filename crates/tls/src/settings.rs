@@ -27,6 +27,10 @@ const SUITES: &str = node::SSL_CIPHER_SUITES.name();
 const IDENTIFICATION: &str = node::SSL_ENDPOINT_IDENTIFICATION_ALGORITHM.name();
 const MAPPING_RULES: &str = node::SSL_PRINCIPAL_MAPPING_RULES.name();
 
+const JVM_TRUSTSTORE: &str = "-Djavax.net.ssl.trustStore";
+const JVM_TRUSTSTORE_PASSWORD: &str = "-Djavax.net.ssl.trustStorePassword";
+const JVM_REVOCATION: &str = "-Dcom.sun.net.ssl.checkRevocation";
+
 const STORE_TYPES: &[&str] = &["JKS", "PKCS12", "PEM"];
 
 /// Settings that choose among Java's implementations, with the values that mean what we do anyway.
@@ -94,6 +98,8 @@ pub struct TlsSettings {
     client_auth: ClientAuth,
     /// Java's names of the suites that the settings leave. Empty stands for all.
     suites: Vec<String>,
+    /// The entries of `ssl.cipher.suites` that are not supported.
+    pub(crate) unsupported_suites: Vec<String>,
     pub(crate) accepts_any_host: bool,
     pub(crate) mapping_rules: MappingRules,
     pub(crate) allows_dn_changes: bool,
@@ -102,7 +108,7 @@ pub struct TlsSettings {
 }
 
 impl TlsSettings {
-    /// The keys that [`TlsSettings::read`] acts on or refuses.
+    /// The keys that [`TlsSettings::read`] acts on or refuses. Those with `-D` are options of the JVM.
     pub const KEYS: &[&str] = &[
         KEYSTORE_LOCATION,
         KEYSTORE_PASSWORD,
@@ -119,6 +125,9 @@ impl TlsSettings {
         MAPPING_RULES,
         node::SSL_ALLOW_DN_CHANGES.name(),
         node::SSL_ALLOW_SAN_CHANGES.name(),
+        JVM_TRUSTSTORE,
+        JVM_TRUSTSTORE_PASSWORD,
+        JVM_REVOCATION,
         JAVA_CHOICES[0].0,
         JAVA_CHOICES[1].0,
         JAVA_CHOICES[2].0,
@@ -136,6 +145,12 @@ impl TlsSettings {
         for (key, known) in JAVA_CHOICES {
             values.choice(key, known)?;
         }
+        if values.text(JVM_REVOCATION).is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+            return Err(TlsError::new(format!(
+                "{JVM_REVOCATION}=true is not supported, so revoked certificates would be accepted; deny their \
+                 principals with ACLs, and remove the option"
+            )));
+        }
         let is_true = |key| Ok::<_, TlsError>(values.choice(key, &["true", "false"])? == Some("true"));
         values.choice(IDENTIFICATION, &["https", "ldaps"])?;
         let rules = lookup(MAPPING_RULES).map(|rules| MappingRules::parse(&rules)).transpose();
@@ -148,6 +163,7 @@ impl TlsSettings {
                 _ => ClientAuth::None,
             },
             suites: values.suites()?,
+            unsupported_suites: values.list(SUITES).into_iter().filter(|name| !is_supported(name)).collect(),
             accepts_any_host: lookup(IDENTIFICATION).is_some_and(|algorithm| algorithm.trim().is_empty()),
             mapping_rules: rules.map_err(|error| error.about(MAPPING_RULES))?.unwrap_or_default(),
             allows_dn_changes: is_true(node::SSL_ALLOW_DN_CHANGES.name())?,
@@ -179,6 +195,11 @@ impl TlsSettings {
 
 fn java_name(suite: &SupportedCipherSuite) -> String {
     format!("{:?}", suite.suite()).replace("TLS13_", "TLS_")
+}
+
+/// A signaling value (SCSV) is not a cipher suite, so nothing is lost without it.
+fn is_supported(name: &str) -> bool {
+    name.ends_with("_SCSV") || ring::ALL_CIPHER_SUITES.iter().any(|suite| java_name(suite) == name)
 }
 
 struct Values<'a>(&'a dyn Fn(&str) -> Option<String>);
@@ -219,7 +240,12 @@ impl Values<'_> {
 
     fn truststore(&self) -> Result<Option<StoreSettings>, TlsError> {
         let text = self.text(TRUSTSTORE_CERTIFICATES);
-        self.store(TRUSTSTORE_LOCATION, (TRUSTSTORE_CERTIFICATES, text), TRUSTSTORE_PASSWORD)
+        match self.store(TRUSTSTORE_LOCATION, (TRUSTSTORE_CERTIFICATES, text), TRUSTSTORE_PASSWORD)? {
+            None if self.text(JVM_TRUSTSTORE).is_some() => {
+                self.store(JVM_TRUSTSTORE, (TRUSTSTORE_CERTIFICATES, None), JVM_TRUSTSTORE_PASSWORD)
+            }
+            store => Ok(store),
+        }
     }
 
     fn store(

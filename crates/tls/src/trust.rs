@@ -1,29 +1,28 @@
 //! Verifies a peer's certificate chain.
 //!
-//! webpki, the verifier of rustls, handles all ordinary chains. It rejects some that Java accepts
+//! webpki (see `path`) handles all ordinary chains. It rejects some that Java accepts
 //! and that the usual recipes for Kafka produce, so these pass, too, if their dates are valid:
 //! - a certificate that is itself in the truststore;
 //! - one of version 1, or one marked as a CA, that a trusted CA signed directly;
 //! - a host that only the CN names.
 //!
-//! Key usages and Netscape's certificate types are checked here, as in Java: webpki ignores them.
+//! Key usages and Netscape's certificate types are checked here, as in Java.
 
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::verify_server_cert_signed_by_trust_anchor;
-use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
+use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, RootCertStore, SignatureScheme,
 };
 use x509_parser::extensions::{ExtendedKeyUsage, KeyUsage, NSCertType, ParsedExtension, X509Extension};
 
-use crate::certificate::Certificate;
+use crate::certificate::{Certificate, allows_any_policy};
 use crate::error::TlsError;
+use crate::path;
 use crate::provider::ring_provider;
 
 /// Java refuses handshake messages above 32 KiB. Without the list, clients choose for themselves.
@@ -43,7 +42,7 @@ const CLIENT: Purpose = Purpose { by_usage: |usage| usage.any || usage.client_au
 pub(crate) struct Trust {
     trusted: Vec<(DistinguishedName, CertificateDer<'static>)>,
     /// Those of them that may vouch for others.
-    authorities: Arc<RootCertStore>,
+    authorities: RootCertStore,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -56,6 +55,10 @@ impl Trust {
             if is_authority(&certificate) {
                 let unusable = |error| TlsError::new(format!("cannot use {}: {error}", certificate.subject_name()));
                 authorities.add(der.clone()).map_err(unusable)?;
+                // webpki would reject every certificate of this CA. Java ignores a trusted CA's constraints.
+                if let Some(anchor) = authorities.roots.last_mut().filter(|_| certificate.constrains_subjects()) {
+                    anchor.name_constraints = None;
+                }
             }
             drop(certificate);
             trusted.push((subject, der));
@@ -64,7 +67,7 @@ impl Trust {
             return Err(TlsError::new("there is no certificate in it; add the CA certificate"));
         }
         let algorithms = ring_provider().signature_verification_algorithms;
-        Ok(Trust { trusted, authorities: Arc::new(authorities), algorithms })
+        Ok(Trust { trusted, authorities, algorithms })
     }
 
     pub fn of_system() -> Result<Trust, TlsError> {
@@ -73,6 +76,10 @@ impl Trust {
         certificates.retain(|der| Certificate::parse(der).is_ok() && RootCertStore::empty().add(der.clone()).is_ok());
         Trust::new(certificates)
             .map_err(|_| TlsError::new("this system has no CA certificates; set ssl.truststore.location"))
+    }
+
+    pub fn certificates(&self) -> impl Iterator<Item = Certificate<'_>> {
+        self.trusted.iter().filter_map(|(_, der)| Certificate::parse(der).ok())
     }
 
     /// The trusted certificates that have the name of this one's issuer.
@@ -87,7 +94,6 @@ impl Trust {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
         purpose: &Purpose,
-        webpki: impl FnOnce(&[CertificateDer<'_>]) -> Result<(), Error>,
     ) -> Result<(), Error> {
         leaf.check_dates(UNIX_EPOCH + Duration::from_secs(now.as_secs()))?;
         if self.trusted.iter().any(|(_, der)| der.as_ref() == leaf.as_raw()) {
@@ -103,33 +109,89 @@ impl Trust {
         if leaf.extensions().iter().any(is_for_others) {
             return Err(refused(leaf, "has a Netscape type that forbids this use; have it issued without nsCertType"));
         }
-        if !leaf.is_version_1() && !leaf.is_ca() {
-            let may_issue = |der: &&CertificateDer<'_>| parse(der).is_ok_and(|link| link.may(KeyUsage::key_cert_sign));
-            let issuers: Vec<_> = intermediates.iter().filter(may_issue).cloned().collect();
-            return webpki(&issuers).map_err(|error| match error {
-                Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
-                    untrusted(leaf)
-                }
-                _ if leaf.unsupported_signature().is_some() => untrusted(leaf),
-                error => error,
-            });
+        match leaf.extended_key_usage().map_err(|_| CertificateError::BadEncoding)? {
+            Some(usage) if !(purpose.by_usage)(usage.value) => return Err(CertificateError::InvalidPurpose.into()),
+            _ => {}
         }
+        let verified = match leaf.is_version_1() || leaf.is_ca() {
+            true => self.verify_directly_issued(leaf),
+            false => self.verify_path(leaf, intermediates, now),
+        };
+        verified.map_err(|error| self.unsupported(leaf, intermediates).map_or(error, |reason| refused(leaf, &reason)))
+    }
+
+    fn verify_path(
+        &self,
+        leaf: &Certificate<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let issuers = intermediates.iter().filter_map(|der| parse(der).ok());
+        let issuers: Vec<_> = issuers.filter(|link| link.may(KeyUsage::key_cert_sign)).collect();
+        path::validate(leaf, &issuers, &self.authorities.roots, self.algorithms.all, now).map_err(|error| match error {
+            webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => untrusted(leaf),
+            webpki::Error::CertExpired { .. } | webpki::Error::CertNotValidYet { .. } => {
+                refused(leaf, "has an intermediate CA that has expired or is not valid yet; renew the chain")
+            }
+            webpki::Error::NameConstraintViolation => refused(
+                leaf,
+                "violates its CA's name constraints, or has a constrained email address or URI; reissue it",
+            ),
+            error => refused(leaf, &format!("has an invalid chain ({error}); check the chain with openssl verify")),
+        })
+    }
+
+    fn verify_directly_issued(&self, leaf: &Certificate<'_>) -> Result<(), Error> {
         let vouches =
-            |issuer: Certificate<'_>| is_authority(&issuer) && !issuer.constrains_names() && issuer.has_issued(leaf);
+            |issuer: Certificate<'_>| is_authority(&issuer) && !is_constrained(&issuer) && issuer.has_issued(leaf);
         if !self.issuers_of(leaf).any(vouches) {
             return Err(untrusted(leaf));
         }
         let check = |extension: &X509Extension<'_>| match extension.parsed_extension() {
-            ParsedExtension::ExtendedKeyUsage(usage) if (purpose.by_usage)(usage) => Ok(()),
-            ParsedExtension::ExtendedKeyUsage(_) => Err(CertificateError::InvalidPurpose),
             ParsedExtension::ParseError { .. } => Err(CertificateError::BadEncoding),
             ParsedExtension::BasicConstraints(_)
             | ParsedExtension::KeyUsage(_)
+            | ParsedExtension::ExtendedKeyUsage(_)
             | ParsedExtension::SubjectAlternativeName(_) => Ok(()),
-            _ if extension.critical => Err(CertificateError::UnhandledCriticalExtension),
+            _ if extension.critical && !allows_any_policy(extension) => {
+                Err(CertificateError::UnhandledCriticalExtension)
+            }
             _ => Ok(()),
         };
         Ok(leaf.extensions().iter().try_for_each(check)?)
+    }
+
+    /// What a rejected chain has that Java supports, with the remedy. The text continues a sentence
+    /// about `leaf`.
+    pub fn unsupported(&self, leaf: &Certificate<'_>, intermediates: &[CertificateDer<'_>]) -> Option<String> {
+        const ADD: &str = "add the CA that issued the certificate to the truststore";
+        if let Some(algorithm) = leaf.unsupported_signature().filter(|_| !leaf.is_self_issued()) {
+            return Some(format!(
+                "is signed with {algorithm}, which is not supported; have it signed with RSA or ECDSA and SHA-256"
+            ));
+        }
+        let unknown = intermediates.iter().filter(|der| self.trusted.iter().all(|(_, trusted)| trusted != *der));
+        unknown.filter_map(|der| parse(der).ok()).filter(|link| !link.is_self_issued()).find_map(|link| {
+            let (what, remedy) = match (link.unsupported_key(), link.unsupported_signature()) {
+                (Some(kind), _) => (format!("has a key that is {kind}"), "use another CA"),
+                (_, Some(algorithm)) => (format!("is signed with {algorithm}"), ADD),
+                _ if link.constrains_subjects() => ("has name constraints on directory names".to_owned(), ADD),
+                _ if link.requires_explicit_policy() => ("requires an explicit policy".to_owned(), ADD),
+                _ if leaf.is_version_1() || leaf.is_ca() => ("has issued it as X.509 v1 or as a CA".to_owned(), ADD),
+                _ => return None,
+            };
+            let name = shortened(&link.subject_name());
+            Some(format!("is not supported, because the intermediate CA {name} {what}; {remedy}"))
+        })
+    }
+
+    pub fn verify_client(
+        &self,
+        der: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        self.verify(&parse(der)?, intermediates, now, &CLIENT)
     }
 
     /// Checks a server's chain, but not its host.
@@ -139,10 +201,7 @@ impl Trust {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), Error> {
-        self.verify(&parse(der)?, intermediates, now, &SERVER, |issuers| {
-            let leaf = ParsedCertificate::try_from(der)?;
-            verify_server_cert_signed_by_trust_anchor(&leaf, &self.authorities, issuers, now, self.algorithms.all)
-        })
+        self.verify(&parse(der)?, intermediates, now, &SERVER)
     }
 
     /// webpki applies an authority's name constraints to alternative names only. A host in the CN
@@ -173,9 +232,14 @@ type Signed = Result<HandshakeSignatureValid, Error>;
 
 /// A trusted certificate of a single peer must not vouch for others: its holder could take any
 /// name. Version 1 has no mark for authorities.
-fn is_authority(certificate: &Certificate<'_>) -> bool {
+pub(crate) fn is_authority(certificate: &Certificate<'_>) -> bool {
     (certificate.is_ca() && certificate.may(KeyUsage::key_cert_sign))
         || (certificate.is_version_1() && certificate.is_self_issued())
+}
+
+/// Whether a CA in the truststore has name constraints that are enforced.
+fn is_constrained(certificate: &Certificate<'_>) -> bool {
+    certificate.constrains_names() && !certificate.constrains_subjects()
 }
 
 fn parse(der: &[u8]) -> Result<Certificate<'_>, Error> {
@@ -184,12 +248,9 @@ fn parse(der: &[u8]) -> Result<Certificate<'_>, Error> {
 
 fn untrusted(leaf: &Certificate<'_>) -> Error {
     let issuer = shortened(&leaf.issuer_name());
-    let reason = match leaf.unsupported_signature() {
-        _ if leaf.is_self_issued() => "is self-signed and not trusted; add it to the truststore".to_owned(),
-        Some(algorithm) => {
-            format!("is signed with {algorithm}, which is not supported; have it signed with RSA or ECDSA and SHA-256")
-        }
-        None => format!(
+    let reason = match leaf.is_self_issued() {
+        true => "is self-signed and not trusted; add it to the truststore".to_owned(),
+        false => format!(
             "is issued by {issuer}, which is not a trusted CA; add that CA's certificate to the truststore \
              (ssl.truststore.location)"
         ),
@@ -252,21 +313,18 @@ impl ServerCertVerifier for ServerVerifier {
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
     trust: Trust,
-    /// `None` if the truststore has no authority.
-    webpki: Option<Arc<dyn ClientCertVerifier>>,
     /// Java's clients show only a certificate whose issuer is in this list.
     hints: Vec<DistinguishedName>,
     is_required: bool,
 }
 
 impl ClientVerifier {
-    pub fn new(trust: Trust, provider: Arc<CryptoProvider>, is_required: bool) -> ClientVerifier {
-        let webpki = WebPkiClientVerifier::builder_with_provider(trust.authorities.clone(), provider).build().ok();
+    pub fn new(trust: Trust, is_required: bool) -> ClientVerifier {
         let mut hints: Vec<DistinguishedName> = trust.trusted.iter().map(|(subject, _)| subject.clone()).collect();
         if hints.iter().map(|hint| hint.as_ref().len() + 2).sum::<usize>() > MAX_HINT_BYTES {
             hints.clear();
         }
-        ClientVerifier { trust, webpki, hints, is_required }
+        ClientVerifier { trust, hints, is_required }
     }
 }
 
@@ -285,10 +343,7 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.trust.verify(&parse(der)?, intermediates, now, &CLIENT, |issuers| match &self.webpki {
-            Some(webpki) => webpki.verify_client_cert(der, issuers, now).map(drop),
-            None => Err(CertificateError::UnknownIssuer.into()),
-        })?;
+        self.trust.verify_client(der, intermediates, now)?;
         Ok(ClientCertVerified::assertion())
     }
 

@@ -65,6 +65,9 @@ fn a_closed_cluster_changes_sides_twice_under_the_same_clients() {
     cluster.close(Protection::Scram);
     cluster.start_nodes();
     let load = load(&cluster, 3);
+    // Kafka needs the nodes' user in the metadata.
+    let password = format!("SCRAM-SHA-512=[password={}]", raftsman_testkit::Password::of("node", None).secret);
+    cluster.tools().run("kafka-configs", &["--alter", "--user", "node", "--add-config", &password]).unwrap();
     cluster.allow(Protection::USER, &["--operation", "Read", "--topic", TOPIC]);
     let settings = ["--alter", "--topic", TOPIC, "--add-config", "retention.ms=987654321"];
     cluster.tools().run("kafka-configs", &settings).unwrap();

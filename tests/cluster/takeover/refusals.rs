@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, ProcessNode};
+use raftsman_testkit::{ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster, ProcessNode, repository};
 
 use super::{files, give_back, kafkas_cluster, metadata_folder};
 
@@ -98,4 +98,66 @@ fn controllers_with_empty_directories_are_not_joined() {
     let said = cluster.node(3).start_in_vain();
     assert!(said.contains("which was not taken over from this Kafka"), "{said}");
     assert!(files(&cluster.node(3).data()) == before);
+}
+
+#[test]
+fn whatever_changes_who_can_connect_is_an_obstacle() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    let user = ["--alter", "--user", "node", "--add-config", "SCRAM-SHA-512=[password=current]"];
+    cluster.tools().run("kafka-configs", &user).unwrap();
+    give_back(&mut cluster.nodes);
+    let node = cluster.node(1);
+    let store = |name: &str| repository().join("crates/tls/tests/stores").join(name).display().to_string();
+    let jaas = |user: &str, password: &str| {
+        format!("ScramLoginModule required username={user} password={password}; PlainLoginModule required user_a=b;")
+    };
+    node.set("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SSL");
+    node.set("ssl.keystore.location", &store("ec.pem"));
+    node.set("ssl.client.auth", "required");
+    node.set("ssl.endpoint.identification.algorithm", "");
+    node.set_environment("KAFKA_OPTS", &format!("-Djavax.net.ssl.trustStore={}", store("ca.crt")));
+    node.set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512");
+    node.set("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512");
+    node.set("sasl.jaas.config", &jaas("node", "current"));
+    for (key, value, words) in [
+        ("ssl.keystore.location", store("sha1.pem").as_str(), ["handshake with itself", "SHA-1"]),
+        ("ssl.endpoint.identification.algorithm", "https", ["handshake with itself", "lacks the host"]),
+        ("sasl.enabled.mechanisms", "GSSAPI,SCRAM-SHA-512", ["GSSAPI would not be offered", "Kerberos"]),
+        ("sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER,SCRAM-SHA-512", ["OAUTHBEARER would not", "jwks.endpoint.url"]),
+        ("sasl.mechanism.inter.broker.protocol", "PLAIN", ["authenticate to itself", "no such user"]),
+        ("sasl.jaas.config", &jaas("node", "replaced"), ["password of user node", "Kafka rejects"]),
+        ("sasl.jaas.config", &jaas("deleted", "current"), ["password of user deleted", "Kafka rejects"]),
+    ] {
+        let before = node.setting(key).unwrap().to_owned();
+        node.set(key, value);
+        assert_refused(node, &words);
+        node.set(key, &before);
+    }
+    let (code, report) = check(node);
+    assert!(
+        code == Some(0) && report.contains("lacks the advertised host") && report.contains("directory names"),
+        "{report}"
+    );
+    node.start();
+    raftsman_testkit::wait_until("the node to be ready again", PATIENCE, || {
+        node.output().rsplit("Nothing stands in the way").next().unwrap().contains("INFO ready")
+    });
+}
+
+#[test]
+fn unreadable_coordinator_records_are_skipped_only_on_request() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    cluster.tools().create_topic("keyed", 1, 1);
+    let load = Load::start(cluster.access(), LoadOptions { keys: 1, in_flight_max: 1, ..LoadOptions::new("keyed", 1) });
+    load.wait_for_acks(1, PATIENCE);
+    load.stop_and_check();
+    give_back(&mut cluster.nodes);
+    let node = cluster.node(1);
+    let (offsets, segment) = (node.data().join("__consumer_offsets-0"), "00000000000000000000.log");
+    fs::create_dir(&offsets).unwrap();
+    fs::copy(node.data().join("keyed-0").join(segment), offsets.join(segment)).unwrap();
+    assert_refused(node, &["__consumer_offsets-0 would be skipped", "takeover.skip.unreadable.records=true"]);
+    node.set("takeover.skip.unreadable.records", "true");
+    let (code, report) = check(node);
+    assert!(code == Some(0) && report.contains("would be skipped"), "{report}");
 }

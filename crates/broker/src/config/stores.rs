@@ -7,11 +7,12 @@ use raftsman_types::BrokerId;
 
 /// The keystores and truststores of a node's listeners.
 pub trait Stores: Debug + Send + Sync {
-    /// Reads the files that would be in use with these [`altered_stores`].
+    /// Reads the files that would be in use with these [`altered_stores`], for the listeners of the
+    /// keys that a request has `named`.
     ///
     /// # Errors
     /// Why they could not replace the present ones.
-    fn check(&self, altered: &BTreeMap<String, String>) -> Result<(), String>;
+    fn check(&self, altered: &BTreeMap<String, String>, named: &[&str]) -> Result<(), String>;
 }
 
 /// The settings of keystores and truststores that were given to a broker while it runs.

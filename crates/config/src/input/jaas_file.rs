@@ -1,36 +1,29 @@
 //! The JAAS file that Java's options name, as in
 //! `KAFKA_OPTS=-Djava.security.auth.login.config=/etc/kafka/jaas.conf`.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use raftsman_settings::syntax::jaas::{self, LoginModule};
 
-use super::process::{Variables, read_text};
+use super::java_options::JavaOptions;
+use super::process::read_text;
 
-/// Variables whose words reach the JVM of Kafka's scripts. Later ones win.
-const OPTIONS: [&str; 5] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "KAFKA_OPTS", "EXTRA_ARGS", "_JAVA_OPTIONS"];
-const PROPERTY: &str = "java.security.auth.login.config";
+const PROPERTY: &str = "-Djava.security.auth.login.config";
 
 /// A JAAS file. It is read when a login is needed.
 #[derive(Debug, Clone)]
 pub(crate) struct JaasFile {
     pub path: String,
     /// What `-Dname=value` has set. The file's values may refer to these as `${name}`.
-    system_properties: BTreeMap<String, String>,
+    options: JavaOptions,
 }
 
 impl JaasFile {
-    pub(crate) fn named_in(variables: &Variables) -> Option<JaasFile> {
-        // Compose files pass on quotes that a shell would remove.
-        let unquoted = |text: &str| text.trim_matches(['"', '\'']).to_owned();
-        let words = OPTIONS.iter().filter_map(|name| variables.get(*name)).flat_map(|text| text.split_whitespace());
-        let pairs = words.filter_map(|word| word.trim_start_matches(['"', '\'']).strip_prefix("-D")?.split_once('='));
-        let system_properties: BTreeMap<_, _> = pairs.map(|(name, value)| (name.to_owned(), unquoted(value))).collect();
+    pub(crate) fn named_in(options: &JavaOptions) -> Option<JaasFile> {
         // A second `=` tells Java to read no other file.
-        let path = system_properties.get(PROPERTY)?.trim_start_matches('=');
+        let path = options.get(PROPERTY)?.trim_start_matches('=');
         let path = path.strip_prefix("file://").or_else(|| path.strip_prefix("file:")).unwrap_or(path);
-        Some(JaasFile { path: path.to_owned(), system_properties })
+        Some(JaasFile { path: path.to_owned(), options: options.clone() })
     }
 
     /// The name and the modules of the first of these sections that the file has.
@@ -41,7 +34,7 @@ impl JaasFile {
         let path = &self.path;
         let text = read_text(Path::new(path));
         let text =
-            text.map_err(|error| format!("cannot read the JAAS file {path}, which -D{PROPERTY} names: {error}"))?;
+            text.map_err(|error| format!("cannot read the JAAS file {path}, which {PROPERTY} names: {error}"))?;
         let mut sections = jaas::parse_file(&text).map_err(|why| format!("the JAAS file {path}: {why}"))?;
         let Some((name, mut modules)) = names.iter().find_map(|name| sections.remove_entry(*name)) else {
             return Ok(None);
@@ -64,7 +57,7 @@ impl JaasFile {
             && let Some((name, after)) = rest.split_once('}')
         {
             expanded += before;
-            expanded += if name == "/" { name } else { self.system_properties.get(name)?.as_str() };
+            expanded += if name == "/" { name } else { self.options.get(&format!("-D{name}"))? };
             text = after;
         }
         Some(expanded + text)

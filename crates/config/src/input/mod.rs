@@ -3,6 +3,7 @@
 
 mod error;
 mod jaas_file;
+mod java_options;
 mod process;
 mod providers;
 mod settings;
@@ -10,6 +11,7 @@ mod source;
 
 pub use error::ConfigError;
 pub(super) use jaas_file::JaasFile;
+pub use java_options::JavaOptions;
 pub use process::{process_environment, read_text};
 pub use providers::resolve_placeholders;
 pub(super) use settings::JAAS;

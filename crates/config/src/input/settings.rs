@@ -10,6 +10,7 @@ use raftsman_settings::{
 
 use super::error::ConfigError;
 use super::jaas_file::JaasFile;
+use super::java_options::JavaOptions;
 use super::process::{Variables, read_text};
 use super::providers::{Providers, is_of_provider};
 use super::source::{Source, Warning};
@@ -24,7 +25,7 @@ pub struct Settings {
     given: BTreeMap<String, (String, Source)>,
     /// The values with placeholders, as they were written. Messages show these.
     unresolved: BTreeMap<String, String>,
-    jaas_file: Option<JaasFile>,
+    java_options: JavaOptions,
     has_file: bool,
 }
 
@@ -40,8 +41,8 @@ impl Settings {
         env: impl Iterator<Item = (String, String)>,
     ) -> Result<(Settings, Vec<Warning>), ConfigError> {
         let env: Variables = env.collect();
-        let jaas_file = JaasFile::named_in(&env);
-        let mut settings = Settings { has_file: path.is_some(), jaas_file, ..Settings::default() };
+        let java_options = JavaOptions::read(&env);
+        let mut settings = Settings { has_file: path.is_some(), java_options, ..Settings::default() };
         if let Some(path) = path {
             settings.read_file(path)?;
         }
@@ -204,8 +205,12 @@ impl Settings {
         ConfigError::Contradiction(format!("{key} ({from}) cannot be read{when}: {why}"))
     }
 
-    pub(crate) fn jaas_file(&self) -> Option<&JaasFile> {
-        self.jaas_file.as_ref()
+    pub(crate) fn jaas_file(&self) -> Option<JaasFile> {
+        JaasFile::named_in(&self.java_options)
+    }
+
+    pub fn java_options(&self) -> &JavaOptions {
+        &self.java_options
     }
 
     /// The keys that were set to a value that is not empty, with where they were set.

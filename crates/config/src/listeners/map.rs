@@ -9,7 +9,7 @@ use super::endpoint::{Endpoint, parse_host_port};
 use super::protocols::Protocols;
 use crate::input::{ConfigError, Settings, Warning};
 
-/// A node's listeners: those for clients and brokers, and the one for controllers.
+/// A node's listeners: those for clients and brokers, and those for controllers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListenerMap {
     /// Listeners for clients and other brokers, in the order of `listeners`. Empty without the
@@ -23,11 +23,12 @@ pub struct ListenerMap {
     pub inter_broker: String,
     /// The name of the listener at which this node reaches controllers.
     pub of_controllers: String,
-    /// The first listener in `listeners` that is one of `controller.listener.names`. `None` without
-    /// the controller role.
+    /// The controller listener that the quorum uses. `None` without the controller role.
     pub controller: Option<Endpoint>,
     /// The advertised address of `controller`.
     pub controller_advertised: Option<Endpoint>,
+    /// The node's other listeners of `controller.listener.names`, each with its advertised address.
+    pub secondary_controllers: Vec<(Endpoint, Endpoint)>,
 }
 
 /// The roles of the node whose listeners are derived.
@@ -38,14 +39,14 @@ pub(crate) struct RolesWanted {
 
 impl ListenerMap {
     /// Derives the listeners. `own_host` returns this machine's name, which is advertised for
-    /// listeners with an empty host.
+    /// listeners with an empty host. Its argument says whether `advertised.listeners` asks for that name.
     pub(crate) fn derive(
         settings: &Settings,
         roles: RolesWanted,
-        own_host: impl FnOnce() -> String,
+        own_host: impl FnOnce(bool) -> String,
         warnings: &mut Vec<Warning>,
     ) -> Result<ListenerMap, ConfigError> {
-        let configured = match settings.is_given(node::ADVERTISED_LISTENERS) {
+        let mut configured = match settings.is_given(node::ADVERTISED_LISTENERS) {
             true => parse_list(settings, node::ADVERTISED_LISTENERS)?,
             false => Vec::new(),
         };
@@ -57,17 +58,22 @@ impl ListenerMap {
         for listener in &listeners {
             protocols.require(settings, &listener.name)?;
         }
-        let (controllers, brokers): (Vec<_>, Vec<_>) =
+        let (mut controllers, brokers): (Vec<_>, Vec<_>) =
             listeners.into_iter().partition(|listener| controller_names.contains(&listener.name));
         check_roles(settings, &roles, &controllers, &brokers, &controller_names)?;
         let inter_broker = inter_broker_listener(settings, &brokers, roles.broker)?;
-        let mut own_host = OwnHost::new(own_host);
+        let is_requested = configured.iter().any(|entry| entry.host.is_empty());
+        let mut own_host = OwnHost::new(|| own_host(is_requested));
+        configured.iter_mut().filter(|entry| entry.host.is_empty()).for_each(|entry| entry.host = own_host.get());
         let advertised = brokers
             .iter()
             .map(|l| advertised_endpoint(l, &configured, &mut own_host))
             .collect::<Result<Vec<_>, _>>()?;
         check_advertised(settings, &advertised, &configured, &controller_names, &brokers)?;
-        let controller = controllers.into_iter().next();
+        controllers
+            .sort_by_key(|it| (!has_quorum_port(settings, it), controller_names.iter().position(|n| *n == it.name)));
+        let mut controllers = controllers.into_iter();
+        let controller = controllers.next();
         let of_controllers = controller.as_ref().map_or(&controller_names[0], |listener| &listener.name).clone();
         protocols.require_or_assume(settings, &of_controllers)?;
         warnings.extend(protocols.warning().map(Warning::Assumed));
@@ -81,13 +87,28 @@ impl ListenerMap {
             of_controllers,
             controller,
             controller_advertised,
+            secondary_controllers: controllers
+                .map(|it| (it.clone(), controller_endpoint(&it, &configured, &mut own_host)))
+                .collect(),
         })
     }
 
     /// The names of this node's listeners, and of the one at which it reaches controllers.
     pub fn used(&self) -> impl Iterator<Item = &str> {
-        self.broker.iter().map(|listener| listener.name.as_str()).chain([self.of_controllers.as_str()])
+        let own = self.broker.iter().chain(self.controllers().skip(1));
+        own.map(|listener| listener.name.as_str()).chain([self.of_controllers.as_str()])
     }
+
+    /// This node's controller listeners. The quorum's comes first.
+    pub fn controllers(&self) -> impl Iterator<Item = &Endpoint> {
+        self.controller.iter().chain(self.secondary_controllers.iter().map(|(listener, _)| listener))
+    }
+}
+
+fn has_quorum_port(settings: &Settings, listener: &Endpoint) -> bool {
+    let lists =
+        [node::CONTROLLER_QUORUM_VOTERS, node::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].map(|key| settings.list(key));
+    lists.concat().iter().any(|address| address.ends_with(&format!(":{}", listener.port)))
 }
 
 /// This machine's name, looked up when it is first needed and then remembered.
@@ -286,7 +307,7 @@ fn check_advertised(
     let key = node::ADVERTISED_LISTENERS;
     for entry in configured {
         if entry.is_wildcard() {
-            let shown = if entry.host.is_empty() { "an empty host" } else { entry.host.as_str() };
+            let shown = &entry.host;
             return Err(settings.refuse(
                 key,
                 format!(

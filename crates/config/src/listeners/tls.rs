@@ -37,7 +37,8 @@ pub fn tls_settings(
     let lookup = |key: &str| {
         let own = listener::name_of(name, key);
         let general = || settings.as_written(key).filter(|_| is_ssl || key != CLIENT_AUTH.name());
-        altered.get(&own).map(String::as_str).or_else(|| settings.as_written(&own)).or_else(general).map(str::to_owned)
+        let value = altered.get(&own).map(String::as_str).or_else(|| settings.as_written(&own)).or_else(general);
+        value.or_else(|| settings.java_options().get(key)).map(str::to_owned)
     };
     let tls =
         TlsSettings::read(lookup).map_err(|error| ConfigError::Contradiction(format!("listener {name}: {error}")))?;

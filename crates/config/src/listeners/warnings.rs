@@ -18,8 +18,10 @@ pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
         };
         if of_controller == Some(node::MAX_CONNECTIONS.name())
             || listeners.protocols.names().chain(OF_HTTP).any(is_of_tls)
-            || listener::strip(key, &listeners.of_controllers)
-                .is_some_and(|rest| listener::is_served(rest) && !listener::LIMITS.contains(&rest))
+            || listeners
+                .used()
+                .filter_map(|name| listener::strip(key, name))
+                .any(|rest| listener::is_served(rest) && !listener::LIMITS.contains(&rest))
             || listeners
                 .broker
                 .iter()
@@ -36,6 +38,8 @@ pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
             false => Warning::NoEffect { key: key.to_owned(), from: from.clone() },
         });
     }
+    let ignored = settings.java_options().ignored_restrictions();
+    warnings.extend(ignored.map(|option| Warning::Assumed(format!("the JVM option {option} is ignored"))));
     let has_users = settings.jaas_file().is_some() || settings.keys().any(|(key, _)| key.ends_with(JAAS));
     let has_login = listeners.used().any(|name| listeners.protocols.of(name).is_some_and(SecurityProtocol::has_sasl));
     if has_users && !has_login && !listeners.broker.is_empty() {

@@ -266,7 +266,6 @@ fn errors_of_listeners_name_the_key_its_value_and_what_is_missing() {
         ),
         ("listeners=PLAINTEXT://0.0.0.0:1,CONTROLLER://:2".into(), &["advertised.listeners is not set", "0.0.0.0"]),
         ("advertised.listeners=PLAINTEXT://0.0.0.0:9092".into(), &["advertised.listeners=PLAINTEXT://0.0.0.0:9092", "all addresses"]),
-        ("advertised.listeners=PLAINTEXT://:9092".into(), &["advertised.listeners=PLAINTEXT://:9092", "empty host"]),
         (
             "listeners=PLAINTEXT://:1,CONTROLLER://:2\nadvertised.listeners=OUT://h:9092".into(),
             &["advertised.listeners=OUT://h:9092", "OUT does not"],
@@ -286,4 +285,21 @@ fn a_default_retention_of_zero_is_refused_unless_it_is_overridden() {
         assert!(load(file, &[], &[]).unwrap_err().to_string().contains("-1 for unlimited"), "{file}");
     }
     load("log.retention.hours=0\nlog.retention.minutes=5", &[], &[]).unwrap();
+}
+
+#[test]
+fn an_empty_advertised_host_is_the_machines_name() {
+    let expected = load("listeners=PLAINTEXT://:1", &[], &[]).unwrap().0.listeners.advertised.remove(0).host;
+    let (config, _) = load_path(None, &["advertised.listeners=PLAINTEXT://:19092,CONTROLLER://:9093"], &[]).unwrap();
+    assert_eq!(config.listeners.advertised[0].to_string(), format!("PLAINTEXT://{expected}:19092"));
+    assert_eq!(config.host_of("CONTROLLER"), Some(expected.as_str()));
+}
+
+#[test]
+fn the_quorum_uses_the_controller_listener_with_its_port_or_else_the_first_name() {
+    let file = "node.id=1\nprocess.roles=controller\nlisteners=B://h:2,A://h:1\ncontroller.listener.names=A,B";
+    for (voters, expected) in [("1@h:1", ["A", "B"]), ("1@h:2", ["B", "A"]), ("", ["A", "B"])] {
+        let (config, _) = load(&format!("{file}\ncontroller.quorum.voters={voters}"), &[], &[]).unwrap();
+        assert_eq!(Vec::from_iter(config.listeners.controllers().map(|it| it.name.as_str())), expected);
+    }
 }

@@ -143,3 +143,16 @@ fn settings_of_a_listener_work_or_are_warned_of() {
         assert!(warnings.iter().any(|warning| warning.to_string().contains(why)), "{warnings:?}");
     }
 }
+
+#[test]
+fn jvm_options_come_from_all_variables_of_kafkas_scripts() {
+    let env = [
+        ("KAFKA_HEAP_OPTS", "-Xmx1g -Da=1 -Db=1 @more"),
+        ("KAFKA_JMX_OPTS", "-Dc='x y' -Dd"),
+        ("KAFKA_OPTS", "\"-Db==2\""),
+    ];
+    let settings = load("", &[], &env).unwrap().0.settings;
+    let options = settings.java_options();
+    assert_eq!(["-Da", "-Db", "-Dc", "-Dd"].map(|name| options.get(name).unwrap()), ["1", "=2", "x y", ""]);
+    assert_eq!(Vec::from_iter(options.ignored_restrictions()), ["@more"]);
+}

@@ -235,7 +235,8 @@ fn cluster() {
     let downgrade = FeatureUpdateKey { feature: features::GROUP_VERSION.into(), upgrade_type: 2, ..Default::default() };
     let update = UpdateFeaturesRequest { feature_updates: vec![downgrade], ..Default::default() };
     table! { world;
-        [(Alter, C)], AlterPartitionReassignments 1 reassign => |r| r.error_code == 31;
+        [(Alter, C)], AlterPartitionReassignments 1 reassign
+            => |r| r.error_code == 31 && r.responses[0].partitions[0].error_code == 31;
         [(Alter, C)], ElectLeaders 2 elect
             => |r| r.error_code == 31 && r.replica_election_results[0].partition_result[0].error_code == 31;
         [(AlterConfigs, C)], AlterClientQuotas 1 alter_quotas(&[(&[("user", None)], &[("request_percentage", Some(1.0))])])

@@ -84,7 +84,7 @@ impl Login {
     }
 
     /// Name and password of a user of SCRAM.
-    pub(crate) fn scram_password(&self) -> Option<(&str, &str)> {
+    pub fn scram_password(&self) -> Option<(&str, &str)> {
         let Secret::Scram(account) = &self.0 else { return None };
         (!account.is_token).then_some((&account.name, &account.password))
     }
@@ -96,7 +96,7 @@ impl Login {
         PipelinedExchange::start_renewing(stream, client_id, answer_bytes_max, session)
     }
 
-    async fn begin(&self) -> io::Result<(ClientLogin, Vec<u8>)> {
+    pub(crate) async fn begin(&self) -> io::Result<(ClientLogin, Vec<u8>)> {
         Ok(match &self.0 {
             Secret::Plain { name, password } => ClientLogin::plain(name, password),
             Secret::Scram(account) => ClientLogin::scram(account.clone(), &mut rand::rng()),

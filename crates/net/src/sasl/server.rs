@@ -35,7 +35,7 @@ pub struct SaslSettings {
 }
 
 impl SaslSettings {
-    /// Enough for every mechanism, and little enough to allow it to thousands of untrusted clients.
+    /// Enough for passwords, and little enough to allow it to thousands of untrusted clients.
     pub const MAX_RECEIVE_BYTES: usize = 32 << 10;
 
     /// PLAIN with these names and passwords.
@@ -137,6 +137,32 @@ impl SaslServer {
         false
     }
 
+    /// Runs a client's SASL exchange with this listener, without a connection.
+    ///
+    /// # Errors
+    /// Why the client would be rejected.
+    pub async fn check_login(&self, login: &Login, credentials: &dyn Credentials) -> Result<(), String> {
+        let (mut client, mut message) = login.begin().await.map_err(|error| error.to_string())?;
+        let mut server = ServerLogin::new(login.mechanism());
+        let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
+        let context = AuthContext { credentials: Some(credentials), keys: &keys, now: wall_time() };
+        loop {
+            match server.step(&message, &self.verifier, context, &mut rand::rng()) {
+                ServerStep::Accepted(..) => return Ok(()),
+                ServerStep::Refused(refusal) | ServerStep::BadToken { refusal, .. } => return Err(refusal.reason),
+                ServerStep::Challenge(challenge, next) => {
+                    let response = client.step(&challenge).map_err(|error| error.to_string())?;
+                    ((client, message), server) = (response.ok_or("the exchange ended early")?, next);
+                }
+            }
+        }
+    }
+
+    /// Whether the OAuth provider has signing keys that this listener cannot use.
+    pub fn lacks_some_keys(&self) -> bool {
+        self.keys.as_ref().and_then(SigningKeys::current).is_some_and(|keys| keys.has_unsupported_curve())
+    }
+
     /// The first mechanism for which the user has this password. Hashes one password at a time.
     async fn mechanism_with(self: Arc<Self>, name: String, password: String) -> Option<Mechanism> {
         let turn = self.salting.clone().acquire_owned().await.ok()?;
@@ -153,7 +179,7 @@ impl SaslServer {
     }
 
     /// Whether the listener has started without its OAuth provider's keys, and still lacks them.
-    pub(super) fn awaits_keys(&self) -> bool {
+    pub fn awaits_keys(&self) -> bool {
         self.keys.as_ref().is_some_and(|keys| keys.current().is_none())
     }
 

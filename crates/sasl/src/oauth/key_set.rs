@@ -9,7 +9,10 @@ const TRIED_KEYS_MAX: usize = 8;
 
 /// The public keys with which a provider signs tokens (JWKS, RFC 7517).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct KeySet(Vec<Key>);
+pub struct KeySet {
+    keys: Vec<Key>,
+    has_unsupported_curve: bool,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Key {
@@ -73,7 +76,14 @@ impl KeySet {
         if keys.is_empty() {
             return Err("it has no signing key for RSA, P-256, P-384 or Ed25519");
         }
-        Ok(KeySet(keys))
+        let is_unsupported =
+            |key: &Value| key["use"] != "enc" && matches!(key["crv"].as_str(), Some("P-521" | "Ed448"));
+        Ok(KeySet { keys, has_unsupported_curve: listed.iter().any(is_unsupported) })
+    }
+
+    /// Whether the provider also has signing keys that only Kafka can use.
+    pub fn has_unsupported_curve(&self) -> bool {
+        self.has_unsupported_curve
     }
 
     pub(super) fn verify(
@@ -84,7 +94,7 @@ impl KeySet {
         signature: &[u8],
     ) -> Result<(), Unverified> {
         let algorithm = Algorithm::from_name(algorithm_name).ok_or(Unverified::Algorithm)?;
-        let named = self.0.iter().filter(|key| key.id.is_none() || key_id.is_none() || key.id.as_deref() == key_id);
+        let named = self.keys.iter().filter(|key| key.id.is_none() || key_id.is_none() || key.id.as_deref() == key_id);
         let meant = named.filter(|key| key.algorithm.as_deref().is_none_or(|only| only == algorithm_name));
         let results = meant.filter_map(|key| key.public.verify(&algorithm, signed, signature));
         let mut results = results.take(TRIED_KEYS_MAX).peekable();
@@ -96,7 +106,9 @@ impl KeySet {
 impl Key {
     fn read(key: &Value) -> Option<Key> {
         let text = |field: &str| key[field].as_str();
-        let bytes = |field: &str| BASE64.decode(text(field)?).ok();
+        // Some providers use ordinary base64, even with line breaks, and Kafka accepts that.
+        let url_safe = |text: &str| text.replace('+', "-").replace('/', "_").replace(char::is_whitespace, "");
+        let bytes = |field: &str| BASE64.decode(url_safe(text(field)?)).ok();
         // Some providers write numbers as Java does: with a zero for the sign, or without any.
         let number = |field: &str| Some(bytes(field)?.into_iter().skip_while(|byte| *byte == 0).collect::<Vec<u8>>());
         let coordinate = |field: &str, length: usize| {
@@ -106,6 +118,7 @@ impl Key {
         let point = |length| Some([vec![4], coordinate("x", length)?, coordinate("y", length)?].concat());
         let public = match (text("kty")?, text("crv")) {
             _ if text("use").is_some_and(|purpose| purpose != "sig") => return None,
+            _ if key["key_ops"].as_array().is_some_and(|uses| uses.iter().all(|it| it != "verify")) => return None,
             ("RSA", _) => Public::Rsa { modulus: number("n")?, exponent: number("e")? },
             ("EC", Some("P-256")) => Public::P256(point(32)?),
             ("EC", Some("P-384")) => Public::P384(point(48)?),

@@ -163,3 +163,13 @@ fn a_token_is_asked_for_and_read() {
     assert_eq!(read(json!({"access_token": "opaque", "expires_in": 5})).unwrap().expires, WallTime(NOW.0 + 5000));
     assert!(read(json!({"access_token": "a\u{1}b"})).is_err() && read(json!([])).is_err());
 }
+
+#[test]
+fn keys_are_read_as_by_kafka() {
+    let ordinary = base64::engine::general_purpose::STANDARD.encode(key_pair().public_key());
+    assert!(ordinary.contains(['+', '/']));
+    let found = keys(json!({"x": ordinary + "\r\n", "key_ops": ["verify"]})).unwrap();
+    assert!(log_in(signed(), &found, &token(json!({}), json!({}))).is_ok() && !found.has_unsupported_curve());
+    assert!(keys(json!({"key_ops": ["encrypt"]})).is_err());
+    assert!(KeySet::read(KEYS.replace("P-384", "P-521").as_bytes()).unwrap().has_unsupported_curve());
+}

@@ -72,9 +72,9 @@ impl BarrierService {
         let address = socket.local_addr().map_err(TakeoverError::of)?;
         let acceptor = Acceptor::new(name.into(), socket).map_err(TakeoverError::of)?;
         let image = self.image.clone();
-        let clients = kafka_clients::start(config, security, image.cluster_id.as_deref(), name, address);
+        let clients = kafka_clients::start(config, security, image.cluster_id.as_deref(), name, address, Vec::new());
         let clients = clients.map_err(TakeoverError::of)?;
-        (clients.publish)(MetadataImage::clone(&image));
+        (clients.publish)(MetadataImage::clone(&image), false);
         let server =
             TakeoverServer::from_arc(self).max_decoding_message_size(raftsman_rpc::MAX_CONTROLLER_REQUEST_BYTES);
         let routes =

@@ -10,6 +10,7 @@ use raftsman_config::{ServerConfig, Warning};
 use raftsman_log::dir::{ConversionForecast, SurveyedReplica, is_in_use, visit_records};
 use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_metadata::{MetadataImage, features};
+use raftsman_settings::node::TAKEOVER_SKIP_UNREADABLE_RECORDS;
 use raftsman_takeover::agreement::{Barrier, Decision, Direction, Report};
 use raftsman_takeover::kraft::{KafkaMetadata, SegmentEnd, level};
 use raftsman_takeover::{Findings, different_defaults};
@@ -17,7 +18,9 @@ use raftsman_types::MonotonicTime;
 use rustix::fs::{Access, access};
 
 use super::directories::{NodeDirectories, Owner};
-use super::{TakeoverError, kafka_log, node};
+use super::{TakeoverError, kafka_log, listeners, node, warnings};
+use crate::node_security::NodeSecurity;
+use crate::remote::remote_config;
 
 const COORDINATORS_TOPICS: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
 /// A running Kafka appends, and deletes old files, while they are read.
@@ -29,6 +32,7 @@ pub struct CheckReport {
     summary: Vec<String>,
     comes_along: Vec<String>,
     defaults: Vec<String>,
+    warnings: Vec<String>,
     findings: Findings,
 }
 
@@ -36,12 +40,28 @@ pub struct CheckReport {
 /// the way, too.
 pub fn check(loaded: Result<(ServerConfig, Vec<Warning>), impl fmt::Display>) -> CheckReport {
     let mut report = CheckReport::default();
-    let checked = loaded.map_err(TakeoverError::of).and_then(|(config, warnings)| {
-        report.findings.losses.extend(warnings.iter().map(Warning::to_string));
-        report.check_node(&config)
+    report.warnings = warnings::logged_by(|| {
+        let checked = loaded.map_err(TakeoverError::of).and_then(|(config, warnings)| {
+            report.findings.losses.extend(warnings.iter().map(Warning::to_string));
+            report.check_node(&config)
+        });
+        report.findings.obstacles.extend(checked.err().map(|error| error.0));
     });
-    report.findings.obstacles.extend(checked.err().map(|error| error.0));
     report
+}
+
+/// The check of a node's listeners and records, for a real takeover. The barrier checks the rest.
+pub(super) fn dry_run(
+    config: &ServerConfig,
+    security: &NodeSecurity,
+    directories: &NodeDirectories,
+    image: &MetadataImage,
+    replicas: &[SurveyedReplica],
+) -> Result<Findings, TakeoverError> {
+    let mut report = CheckReport::default();
+    report.findings.obstacles = listeners::obstacles(config, security, image)?;
+    report.check_records(config, directories, image, replicas)?;
+    Ok(report.findings)
 }
 
 impl CheckReport {
@@ -50,7 +70,9 @@ impl CheckReport {
     }
 
     fn check_node(&mut self, config: &ServerConfig) -> Result<(), TakeoverError> {
-        self.findings.obstacles.extend(node::security(config).err().map(|error| error.0));
+        crate::network::raise_open_files();
+        self.findings.obstacles.extend(remote_config(config).err().map(|error| error.to_string()));
+        let security = node::security(config).map_err(|error| self.findings.obstacles.push(error.0)).ok();
         let directories = NodeDirectories::read(config);
         let cluster_id = directories.cluster_id(expect_kafka(&directories)?)?;
         let is_running = self.check_access(&directories)?;
@@ -77,8 +99,13 @@ impl CheckReport {
         self.findings.obstacles.extend(node::missing_directories(config, &directories, &replicas, &kafka));
         let newer = Report { newer_replicas: node::newer_replicas(&replicas, &kafka), ..report.clone() };
         self.findings.obstacles.extend(newer.replicas_ahead_of(&kafka));
-        self.describe(&image, &kafka, &replicas)?;
-        directories.log_dirs().try_for_each(|directory| self.check_old_messages(directory, &replicas))?;
+        if let Some(security) = &security {
+            security.certificates.warn();
+            self.findings.obstacles.extend(listeners::obstacles(config, security, &image)?);
+            self.findings.obstacles.extend(listeners::revived_password(config, security, &image));
+        }
+        self.describe(&image, &kafka, &replicas);
+        self.check_records(config, &directories, &image, &replicas)?;
         // `node::findings` has checked the authorizer.
         let report = Report { position: kafka.position, has_authorizer: true, ..report };
         self.check_agreement(config, &image, &kafka, report);
@@ -108,12 +135,7 @@ impl CheckReport {
         Ok(is_running)
     }
 
-    fn describe(
-        &mut self,
-        image: &MetadataImage,
-        kafka: &KafkaMetadata,
-        replicas: &[SurveyedReplica],
-    ) -> Result<(), TakeoverError> {
+    fn describe(&mut self, image: &MetadataImage, kafka: &KafkaMetadata, replicas: &[SurveyedReplica]) {
         let partitions: usize = image.topics.values().map(|topic| topic.partitions.len()).sum();
         let features: Vec<String> = kafka.features.iter().map(|(name, level)| format!("{name}={level}")).collect();
         let settings: usize = image.configs.values().map(|settings| settings.len()).sum();
@@ -133,14 +155,23 @@ impl CheckReport {
             format!("features: {}", features.join(", ")),
             format!("replicas on this node: {}, with their producers and open transactions", replicas.len()),
         ]);
-        let mut records = 0;
+    }
+
+    fn check_records(
+        &mut self,
+        config: &ServerConfig,
+        directories: &NodeDirectories,
+        image: &MetadataImage,
+        replicas: &[SurveyedReplica],
+    ) -> Result<(), TakeoverError> {
+        let (mut records, may_skip) = (0, config.settings.flag(TAKEOVER_SKIP_UNREADABLE_RECORDS));
         for replica in replicas {
             if COORDINATORS_TOPICS.contains(&replica.topic.as_str()) {
-                records += self.count_readable(replica, image)?;
+                records += self.count_readable(replica, image, may_skip)?;
             }
         }
         self.comes_along.push(format!("records of groups, offsets and transactions on this node: {records}"));
-        Ok(())
+        directories.log_dirs().try_for_each(|directory| self.check_old_messages(directory, replicas))
     }
 
     fn check_old_messages(&mut self, directory: &Path, replicas: &[SurveyedReplica]) -> Result<(), TakeoverError> {
@@ -166,7 +197,12 @@ impl CheckReport {
         Ok(())
     }
 
-    fn count_readable(&mut self, replica: &SurveyedReplica, image: &MetadataImage) -> Result<u64, TakeoverError> {
+    fn count_readable(
+        &mut self,
+        replica: &SurveyedReplica,
+        image: &MetadataImage,
+        may_skip: bool,
+    ) -> Result<u64, TakeoverError> {
         let lacks_consumer_groups = replica.topic == COORDINATORS_TOPICS[0] && !features::serves_consumer_groups(image);
         let check = |key: &[u8], value: Option<&[u8]>| match key {
             [0, 3..=8, ..] if lacks_consumer_groups && value.is_some() => {
@@ -184,7 +220,14 @@ impl CheckReport {
         });
         visited.map_err(TakeoverError::of)?;
         let path = replica.path.display();
-        self.findings.losses.extend(first.map(|why| format!("{unreadable} records of {path} would be skipped: {why}")));
+        match first.map(|why| format!("{unreadable} records of {path} would be skipped: {why}")) {
+            Some(loss) if !may_skip => {
+                self.findings
+                    .obstacles
+                    .push(format!("{loss}; to accept that, set {TAKEOVER_SKIP_UNREADABLE_RECORDS}=true"));
+            }
+            loss => self.findings.losses.extend(loss),
+        }
         Ok(readable)
     }
 
@@ -223,6 +266,7 @@ impl fmt::Display for CheckReport {
             ("Comes along", &self.comes_along),
             ("Does not come along, or has no effect", &self.findings.losses),
             ("Defaults that differ", &self.defaults),
+            ("Warnings", &self.warnings),
             ("Stands in the way", &self.findings.obstacles),
         ];
         for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {

@@ -13,13 +13,13 @@ use raftsman_rpc::takeover::Running;
 use raftsman_settings::node as setting;
 use raftsman_takeover::agreement::{Barrier, Direction, FirstMember, Report, Stage};
 use raftsman_takeover::kraft::{KafkaMetadata, SegmentEnd, level};
-use raftsman_takeover::{export_position, no_authorizer};
+use raftsman_takeover::{Findings, export_position, no_authorizer};
 use raftsman_types::{BrokerEpoch, BrokerId};
 
 use super::barrier_client::{BarrierClient, Instruction};
 use super::barrier_service::BarrierService;
 use super::directories::{NodeDirectories, Owner};
-use super::{TakeoverError, kafka_log, node};
+use super::{TakeoverError, check, kafka_log, listeners, node};
 use crate::node_security::NodeSecurity;
 
 /// How long a node that cannot take part looks for a cluster that has formed without it.
@@ -103,6 +103,19 @@ impl FromKafka {
         if let Some(missing) = node::missing_directories(config, &self.directories, &replicas, &kafka) {
             return self.join_late(config, &security, &kafka, &missing);
         }
+        let imported = node::import(config, &report, &kafka);
+        // A node that has marked its directories has passed the check, and can only go on.
+        if self.stage == Stage::Ready {
+            let findings = check::dry_run(config, &security, &self.directories, &imported.0, &replicas)?;
+            if let Some(obstacle) = findings.refusal() {
+                return Err(TakeoverError(format!("{obstacle}. See raftsman takeover --check")));
+            }
+            findings.losses.iter().for_each(|loss| tracing::warn!("takeover: {loss}"));
+            // The password may have been changed in a cluster that was taken over without this node.
+            if let Some(obstacle) = listeners::revived_password(config, &security, &imported.0) {
+                return self.join_late(config, &security, &kafka, &obstacle);
+            }
+        }
         report.newer_replicas = node::newer_replicas(&replicas, &kafka);
         tracing::info!(
             "takeover: the directories are those of Kafka {} or later, cluster {}; its metadata ends at {} here",
@@ -110,7 +123,7 @@ impl FromKafka {
             self.cluster_id,
             kafka.position
         );
-        self.attend(config, &security, &kafka, report, socket)
+        self.attend(config, &security, &kafka, imported, report, socket)
     }
 
     fn attend(
@@ -118,10 +131,10 @@ impl FromKafka {
         config: &ServerConfig,
         security: &NodeSecurity,
         kafka: &KafkaMetadata,
+        (image, findings): (MetadataImage, Findings),
         report: Report,
         socket: Option<ListeningSocket>,
     ) -> Result<(), TakeoverError> {
-        let (image, findings) = node::import(config, &report, kafka);
         let barrier =
             Barrier::new(report.clone(), node::voters(config, kafka), &image, Some(kafka.clone()), findings.refusal());
         let barrier_service = BarrierService::new(barrier, image.clone(), None);

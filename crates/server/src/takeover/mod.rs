@@ -3,7 +3,8 @@
 //!
 //! Reading order: `directories` (ownership and marks), `kafka_log` (Kafka's metadata files),
 //! `barrier_client` (reports to the controllers), `barrier_service` (a controller's responses),
-//! then `from_kafka`, `to_kafka` and `check`, one for each command.
+//! then `from_kafka`, `to_kafka` and `check`, one for each command. `listeners` is the part of the check
+//! that tries TLS and SASL.
 
 mod barrier_client;
 mod barrier_service;
@@ -11,9 +12,11 @@ mod check;
 mod directories;
 mod from_kafka;
 mod kafka_log;
+mod listeners;
 mod node;
 mod to_kafka;
 mod wait_reasons;
+mod warnings;
 mod wire;
 
 use std::fmt::Display;

@@ -64,7 +64,7 @@ pub(super) fn findings(config: &ServerConfig, kafka: &KafkaMetadata) -> Findings
             .filter(is_advertised)
             .map(|it| (it.name.as_str(), protocol(it)))
             .collect(),
-        controller_listener: config.listeners.controller.as_ref().map(|it| (it.name.as_str(), protocol(it))),
+        controller_listeners: config.listeners.controllers().map(|it| (it.name.as_str(), protocol(it))).collect(),
         file: &file,
     };
     let mut findings = raftsman_takeover::check_node(kafka, &facts);

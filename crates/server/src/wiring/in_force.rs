@@ -37,7 +37,7 @@ pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeM
         ),
     ];
     let share_topic = share_topic.into_iter().filter_map(|(name, value)| Some((name, value.ok()?)));
-    let listeners = config.listeners.broker.iter().chain(config.listeners.controller.as_ref());
+    let listeners = config.listeners.broker.iter().chain(config.listeners.controllers());
     let voters = config.voters.iter().map(|v| format!("{}@{}", v.node_id, join_host_port(&v.host, v.port)));
     let unless_given = [
         (node::ADVERTISED_LISTENERS.name(), list(config.listeners.advertised.iter().map(Endpoint::to_string))),

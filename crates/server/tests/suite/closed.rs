@@ -6,7 +6,7 @@ use std::sync::Arc;
 use raftsman_client::{Client, ClientOptions, ClientTls, Login, NewTopic, Security, TlsSettings};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+    AlterConfigsResource, AlterConfigsResourceResponse, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use raftsman_server::{Server, ServerConfig, ServerHandle, StartError};
 use raftsman_tls::{Authority, days_from_now};
@@ -69,20 +69,29 @@ fn alice(trusted: &Authority) -> Security {
 
 async fn connect(node: &ServerHandle, listener: &str, security: Security) -> Result<Client, String> {
     let address = format!("localhost:{}", node.client_address(listener).unwrap().port());
-    let options = ClientOptions { security, at_controllers: listener == "CONTROLLER", ..ClientOptions::default() };
+    let options =
+        ClientOptions { security, at_controllers: listener.starts_with("CONTROLLER"), ..ClientOptions::default() };
     Client::connect(&address, options).await.map_err(|error| error.to_string())
 }
 
-async fn until_trusted_by(node: &ServerHandle, authority: &Authority) -> Client {
+async fn until_connected(node: &ServerHandle, listener: &str, security: Security) -> Client {
     let trying = async {
         loop {
-            match connect(node, "CLIENTS", alice(authority)).await {
+            match connect(node, listener, security.clone()).await {
                 Ok(client) => return client,
                 Err(_) => tokio::time::sleep(std::time::Duration::from_millis(100)).await,
             }
         }
     };
     tokio::time::timeout(PATIENCE, trying).await.expect("the new certificate is served")
+}
+
+async fn set_keystore(client: &Client, listener: &str, path: &str) -> AlterConfigsResourceResponse {
+    let name = format!("listener.name.{listener}.ssl.keystore.location").into();
+    let configs = vec![AlterableConfig { name, config_operation: 0, value: Some(Str::copy_from(path)) }];
+    let resources = vec![AlterConfigsResource { resource_type: 4, resource_name: "1".into(), configs }];
+    let request = IncrementalAlterConfigsRequest { resources, ..Default::default() };
+    client.any_connection().await.unwrap().request(&request, 1).await.unwrap().responses.remove(0)
 }
 
 async fn stop(node: ServerHandle) {
@@ -139,18 +148,12 @@ async fn a_certificate_is_replaced_by_its_file_or_by_a_setting() {
     let node = ready(start(directory.path(), &first, &[("listener.name.clients.ssl.keystore.location", &own)])).await;
     assert!(connect(&node, "CLIENTS", alice(&second)).await.is_err());
     keystore(directory.path(), "clients.pem", &second);
-    let connection = until_trusted_by(&node, &second).await.any_connection().await.unwrap();
-    let alter = async |path: &str| {
-        let name = "listener.name.clients.ssl.keystore.location".into();
-        let configs = vec![AlterableConfig { name, config_operation: 0, value: Some(Str::copy_from(path)) }];
-        let resources = vec![AlterConfigsResource { resource_type: 4, resource_name: "1".into(), configs }];
-        let request = IncrementalAlterConfigsRequest { resources, ..Default::default() };
-        connection.request(&request, 1).await.unwrap().responses.remove(0)
-    };
+    let client = until_connected(&node, "CLIENTS", alice(&second)).await;
+    let alter = async |path: &str| set_keystore(&client, "clients", path).await;
     let refusal = alter("/no/such.pem").await.error_message.unwrap();
     assert!(refusal.contains("CLIENTS") && refusal.contains("no such file"), "{refusal}");
     assert_eq!(alter(&keystore(directory.path(), "next.pem", &third)).await.error_code, 0);
-    until_trusted_by(&node, &third).await;
+    until_connected(&node, "CLIENTS", alice(&third)).await;
     stop(node).await;
 }
 
@@ -163,4 +166,48 @@ fn a_listener_without_a_usable_key_ends_the_start() {
         assert!(error.contains("CLIENTS") && error.contains("ssl.keystore"), "{error}");
     }
     assert!(!directory.path().join("data").exists());
+}
+
+#[tokio::test]
+async fn a_controller_serves_a_second_listener_and_rotates_its_keystore() {
+    let (directory, [first, second]) = (tempfile::tempdir().unwrap(), ["first", "second"].map(authority));
+    let settings = [
+        ("process.roles", "controller"),
+        ("controller.listener.names", "CONTROLLER,CONTROLLER2"),
+        ("listeners", "CONTROLLER://localhost:0,CONTROLLER2://localhost:0"),
+        ("listener.security.protocol.map", "CONTROLLER:SSL,CONTROLLER2:SASL_SSL"),
+        ("sasl.jaas.config", "PlainLoginModule required user_alice=secret;"),
+    ];
+    let node = ready(start(directory.path(), &first, &settings)).await;
+    assert!(connect(&node, "CONTROLLER2", security(&first, None, Some(Login::plain("alice", "wrong")))).await.is_err());
+    let client = connect(&node, "CONTROLLER2", alice(&first)).await.unwrap();
+    assert!(set_keystore(&client, "controller2", "/no/such.pem").await.error_message.unwrap().contains("no such file"));
+    assert_eq!(
+        set_keystore(&client, "controller2", &keystore(directory.path(), "next.pem", &second)).await.error_code,
+        0
+    );
+    until_connected(&node, "CONTROLLER2", alice(&second)).await.describe_quorum().await.unwrap();
+    stop(node).await;
+}
+
+#[tokio::test]
+async fn the_keystore_of_a_removed_listener_does_not_block_a_rotation() {
+    let (directory, ours) = (tempfile::tempdir().unwrap(), authority("ours"));
+    let next = keystore(directory.path(), "next.pem", &ours);
+    for name in ["earlier", "present"] {
+        let (listeners, map) = (
+            format!("{LISTENERS},{name}://localhost:0"),
+            format!("CLIENTS:SASL_SSL,NODES:SSL,CONTROLLER:SSL,{name}:SSL"),
+        );
+        let node = ready(start(
+            directory.path(),
+            &ours,
+            &[("listeners", &listeners), ("listener.security.protocol.map", &map)],
+        ))
+        .await;
+        let client = connect(&node, "CLIENTS", alice(&ours)).await.unwrap();
+        assert_eq!(set_keystore(&client, name, &next).await.error_code, 0);
+        assert!(set_keystore(&client, "typo", &next).await.error_message.unwrap().contains("no such listener"));
+        stop(node).await;
+    }
 }

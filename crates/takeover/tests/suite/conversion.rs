@@ -150,7 +150,7 @@ fn a_node_may_not_be_more_open_than_it_was() {
         node_id: BrokerId(1),
         has_authorizer: false,
         listeners: vec![("CLIENTS", 2), ("NEW", 1)],
-        controller_listener: Some(("CONTROLLER", 0)),
+        controller_listeners: vec![("CONTROLLER", 0)],
         file: &file,
     };
     let in_the_file = config(4, "1", "listener.name.a.ssl.client.auth", "required");
@@ -170,8 +170,12 @@ fn a_node_may_not_be_more_open_than_it_was() {
     ] {
         assert_one(&check_node(&kafka([record]), &same).obstacles, words);
     }
+    let of_controller = ["listener.name.b.ssl.client.auth", "listener.name.controller.ssl.client.auth"]
+        .map(|key| config(4, "1", key, "required"));
+    let found = check_node(&kafka(of_controller), &NodeFacts { listeners: Vec::new(), ..same.clone() });
+    assert_one(&found.obstacles, "has set listener.name.controller.ssl.client.auth for");
     let unclean = config(2, "orders", "unclean.leader.election.enable", "true");
-    assert_one(&check_node(&kafka([feature("metadata.version", 20), unclean]), &same).losses, "here it takes effect");
+    assert_one(&check_node(&kafka([feature("metadata.version", 20), unclean]), &same).obstacles, "Raftsman applies it");
 }
 
 #[test]

@@ -118,5 +118,25 @@ sign expired-version1 ca '' -days -1
 with expired-version1 expired-version1 <expired-version1.key
 leaf subject '/DC=org/C=DE/ST=Köln/L= x /street=a;b/O=A, B/OU=x+UID=u/title=t/CN=al=ce #1/emailAddress=a@b.c' ca ''
 
+# corporate NAME CA-EXTENSIONS OWN-EXTENSIONS: a chain below an intermediate CA.
+corporate() {
+  leaf middle /CN=middle self-signed "basicConstraints=critical,CA:true\n$2"
+  leaf "$1" /O=Shop/CN=ann middle "$3"
+  cat middle.crt >>"$1.pem"
+  rm middle.pem
+}
+policy=certificatePolicies=critical,1.2.3.4
+corporate any-usage extendedKeyUsage=emailProtection "$host\nextendedKeyUsage=anyExtendedKeyUsage"
+corporate policies "$policy\npolicyConstraints=critical,inhibitPolicyMapping:0\ninhibitAnyPolicy=critical,0
+policyMappings=critical,1.2.3.4:1.2.3.5" "$host\n$policy"
+corporate policy-missing policyConstraints=critical,requireExplicitPolicy:0 "$host"
+corporate policy-qualifier '' "$host\ncertificatePolicies=critical,@p\n[p]\npolicyIdentifier=1.2.3.4\nCPS.1=http://example.com"
+corporate unknown-critical '' "$host\n$policy\n1.2.3.4=critical,ASN1:NULL"
+corporate dns-permitted 'nameConstraints=critical,permitted;DNS:localhost' "$host"
+corporate dns-excluded "$policy\nnameConstraints=critical,excluded;DNS:localhost" "$host"
+corporate version1-below '' ''
+corporate subject-constrained 'nameConstraints=critical,permitted;dirName:n\n[n]\nO=Shop' "$host"
+cp middle.crt subject-constraining.pem
+
 rm ca.pem intermediate.pem below.pem same-name.pem constrained.pem
 cp ./*.pem ./*.p12 ./*.jks ca.crt constrained.crt "$out"

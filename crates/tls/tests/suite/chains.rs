@@ -26,6 +26,11 @@ fn what_java_accepts_is_accepted() {
         ("cn-only.pem", "ca.crt"),
         ("self-signed.pem", "self-signed.pem"),
         ("rsa.pem", "rsa.pem"),
+        ("any-usage.pem", "self-signed.pem"),
+        ("policies.pem", "self-signed.pem"),
+        ("policy-qualifier.pem", "self-signed.pem"),
+        ("dns-permitted.pem", "self-signed.pem"),
+        ("subject-constrained.pem", "subject-constraining.pem"),
         ("version1.pem", "version1.pem"),
     ] {
         connect_to_itself(&[&keystore(name), &format!("truststore.location=@{trusted}")]);
@@ -48,6 +53,12 @@ fn foreign_and_expired_certificates_are_refused() {
         ("netscape-email.pem", "self-signed.pem", "nsCertType"),
         ("by-not-issuing.pem", "self-signed.pem", "not a trusted CA"),
         ("by-not-issuing.pem", "not-issuing.pem", "not a trusted CA"),
+        ("policies.pem", "ca.crt", "not a trusted CA"),
+        ("policy-missing.pem", "self-signed.pem", "CN=middle requires an explicit policy"),
+        ("unknown-critical.pem", "self-signed.pem", "UnsupportedCriticalExtension"),
+        ("dns-excluded.pem", "self-signed.pem", "violates its CA's name constraints"),
+        ("version1-below.pem", "self-signed.pem", "X.509 v1"),
+        ("subject-constrained.pem", "self-signed.pem", "name constraints on directory names; add the CA"),
         ("sha1.pem", "ca.crt", "is signed with SHA-1"),
         ("expired-version1.pem", "ca.crt", "certificate has expired on 20"),
         ("expired-version1.pem", "expired-version1.pem", "certificate has expired on 20"),
@@ -118,4 +129,26 @@ fn a_subject_is_printed_as_by_java() {
     let [principal, _] = both_ways("subject.pem", "ca.crt");
     let java = r"1.2.840.113549.1.9.1=#16056140622e63,CN=al\=ce \#1,2.5.4.12=#0c0174,OU=x+UID=u,O=A\, B,STREET=a\;b,L=\ x\ ,ST=Köln,C=DE,DC=org";
     assert_eq!(principal.unwrap().as_deref(), Some(java));
+}
+
+#[test]
+fn every_byte_of_a_chain_with_critical_policies_is_verified() {
+    let pem = fs::read(format!("{STORES}/policies.pem")).unwrap();
+    let chain: Vec<_> = CertificateDer::pem_slice_iter(&pem).map(|der| der.unwrap().to_vec()).collect();
+    let key = any_supported_type(&PrivateKeyDer::from_pem_slice(&pem).unwrap()).unwrap();
+    let (server, client) = (server(&[&keystore("policies.pem")]), client(&["truststore.location=@self-signed.pem"]));
+    let is_accepted = |chain: Vec<Vec<u8>>| {
+        let mut config = (*server.config()).clone();
+        let chain = chain.into_iter().map(CertificateDer::from).collect();
+        config.cert_resolver = Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key.clone())));
+        shake_hands(Arc::new(config), client.config(), client.server_name("localhost").unwrap()).is_ok()
+    };
+    assert!(is_accepted(chain.clone()));
+    for (link, der) in chain.iter().enumerate() {
+        for at in 0..der.len() {
+            let mut changed = chain.clone();
+            changed[link][at] ^= 0xff;
+            assert!(!is_accepted(changed), "byte {at} of certificate {link}");
+        }
+    }
 }

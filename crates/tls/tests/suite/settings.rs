@@ -76,3 +76,58 @@ fn plaintext_on_a_tls_port_is_named() {
     connection.read_tls(&mut api_versions.as_slice()).unwrap();
     assert_fails(connection.process_new_packets().map_err(|error| explain(&error, Side::Server)), "sent plaintext");
 }
+
+#[test]
+fn the_jvm_truststore_applies_unless_a_setting_names_one() {
+    let jvm = ["-Djavax.net.ssl.trustStore=@trust-keytool.p12", "-Djavax.net.ssl.trustStorePassword=store-secret"];
+    let dial = |more, own| {
+        let server = server(&[EC, "client.auth=required", jvm[0], jvm[1], more]);
+        connect(&server, &client(&[jvm[0], jvm[1], &keystore(own)]), "localhost")
+    };
+    assert_eq!(dial("", "rsa.pem"), Ok(Some("CN=rsa".into())));
+    assert_fails(dial("", "self-signed.pem"), "not trusted");
+    assert_fails(dial("truststore.location=@self-signed.pem", "rsa.pem"), "not a trusted CA");
+    assert_fails(raftsman_tls::ClientTls::new("", settings(&jvm[..1])), "set -Djavax.net.ssl.trustStorePassword");
+    assert_fails(try_settings(&["-Dcom.sun.net.ssl.checkRevocation=true"]), "revoked certificates");
+}
+
+#[test]
+fn a_dry_run_finds_a_handshake_that_fails() {
+    let with = |line| settings(&[EC, TRUST_CA, "client.auth=required", line]);
+    assert_eq!(with("").between_nodes().check_handshake("localhost", true), Ok(()));
+    for (line, part) in [
+        ("keystore.location=@sha1.pem", "SHA-1"),
+        ("keystore.location=@server-only.pem", "clientAuth"),
+        ("keystore.location=@cn-and-san.pem", "lacks the host localhost"),
+        ("truststore.location=@self-signed.pem", "not a trusted CA"),
+        ("principal.mapping.rules=RULE:^CN=a$/a/", "no rule applies"),
+    ] {
+        assert_fails(with(line).between_nodes().check_handshake("localhost", true), part);
+        assert_eq!(with(line).check_handshake("localhost", true), Ok(()), "clients have other stores: {line}");
+    }
+    assert_fails(
+        with("cipher.suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256").check_handshake("", true),
+        "no cipher suite",
+    );
+}
+
+#[test]
+fn a_dry_run_names_what_java_would_accept() {
+    let with = |line| {
+        settings(&[EC, TRUST_CA, "client.auth=required", line]).differences_from_java(Side::Server).unwrap().concat()
+    };
+    assert_eq!(with(""), "");
+    for (line, part) in [
+        (
+            "cipher.suites=TLS_AES_128_GCM_SHA256,TLS_RSA_WITH_AES_128_CBC_SHA",
+            "need TLS_RSA_WITH_AES_128_CBC_SHA cannot",
+        ),
+        ("truststore.location=", "cacerts"),
+        ("truststore.location=@p521.pem", "P-521"),
+        ("truststore.location=@rsa1024.pem", "1024 bits"),
+        ("truststore.location=@expired-version1.pem", "has expired"),
+        ("keystore.location=@sha1.pem", "SHA-1"),
+    ] {
+        assert!(with(line).contains(part), "{line}: {}", with(line));
+    }
+}

@@ -8,7 +8,8 @@ use raftsman_protocol::messages::alter_client_quotas::{
 };
 use raftsman_protocol::messages::alter_configs::{self as replacing, AlterConfigsRequest, AlterConfigsResponse};
 use raftsman_protocol::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignablePartition,
+    ReassignablePartitionResponse, ReassignableTopicResponse,
 };
 use raftsman_protocol::messages::create_acls::{AclCreationResult, CreateAclsRequest, CreateAclsResponse};
 use raftsman_protocol::messages::create_partitions::{
@@ -346,7 +347,18 @@ impl Forwarded for AlterPartitionReassignmentsRequest {
 
     fn answered(&self, _version: i16, results: Results<'_>) -> AlterPartitionReassignmentsResponse {
         let (error_code, error_message) = next(results);
-        AlterPartitionReassignmentsResponse { error_code, error_message, ..Default::default() }
+        // Java's client reports the error only if the response lists every partition.
+        let partition = |wanted: &ReassignablePartition| ReassignablePartitionResponse {
+            partition_index: wanted.partition_index,
+            error_code,
+            error_message: error_message.clone(),
+        };
+        let topics = self.topics.iter().map(|topic| ReassignableTopicResponse {
+            name: topic.name.clone(),
+            partitions: topic.partitions.iter().map(partition).collect(),
+        });
+        let responses = topics.collect();
+        AlterPartitionReassignmentsResponse { error_code, error_message, responses, ..Default::default() }
     }
 }
 

@@ -36,6 +36,7 @@ pub(super) fn refused<'a>(ctx: &Context<impl Node>, mut all: impl Iterator<Item 
     }
     let mut altered = altered_stores(&image, config.node_id);
     altered.retain(|key, _| !changes.replaces_all && named.iter().all(|(named, _)| named != key));
+    let keys: Vec<&str> = named.iter().map(|(key, _)| *key).collect();
     altered.extend(named.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.to_owned()))));
-    stores.check(&altered).err().map(|why| Outcome::of(ErrorCode::InvalidRequest, why))
+    stores.check(&altered, &keys).err().map(|why| Outcome::of(ErrorCode::InvalidRequest, why))
 }

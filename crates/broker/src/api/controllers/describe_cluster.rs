@@ -33,12 +33,22 @@ pub(super) async fn handle(
         let (broker_id, port) = (member.node_id, i32::from(port));
         Some(DescribeClusterBroker { broker_id, host, port, ..Default::default() })
     };
+    let config = ctx.state.config();
+    let (controller_id, brokers) = match config.listeners.iter().skip(1).find(|it| it.name == ctx.peer.listener) {
+        // The quorum knows only the addresses of the first listener. This controller forwards requests.
+        Some(own) => {
+            let (broker_id, host, port) =
+                (config.node_id.0, Str::copy_from(&own.advertised_host), own.advertised_port.into());
+            (broker_id, vec![DescribeClusterBroker { broker_id, host, port, ..Default::default() }])
+        }
+        None => (quorum.active_controller.unwrap_or(-1), quorum.members.iter().filter_map(controller).collect()),
+    };
     let operations = request.include_cluster_authorized_operations;
     Ok(DescribeClusterResponse {
         endpoint_type: CONTROLLERS,
         cluster_id: Str::copy_from(&quorum.cluster_id),
-        controller_id: quorum.active_controller.unwrap_or(-1),
-        brokers: quorum.members.iter().filter_map(controller).collect(),
+        controller_id,
+        brokers,
         cluster_authorized_operations: if operations { ctx.cluster_operations() } else { i32::MIN },
         ..Default::default()
     })

@@ -9,6 +9,7 @@ mod tests;
 mod values;
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use raftsman_net::{Login, SaslServer, SaslSettings};
@@ -26,10 +27,17 @@ const LOGGER: &str = "raftsman_server::config::listeners::sasl";
 /// The prefix of options that name a user and hold the password.
 const USER_PREFIX: &str = "user_";
 
+/// The user name and password of a single node that has none configured. Only this process knows them.
+static GENERATED: LazyLock<(String, String)> = LazyLock::new(|| {
+    (format!("raftsman-node-{:016x}", rand::random::<u64>()), format!("{:032x}", rand::random::<u128>()))
+});
+
 /// What a node connects to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeTraffic {
     InterBroker,
+    /// The inter-broker listener, from a broker that is also the only controller.
+    SingleNode,
     Controller,
 }
 
@@ -72,21 +80,67 @@ pub(crate) fn sasl_settings(
         let is_required = mechanism == Mechanism::Plain
             || !enabled.contains(&Mechanism::Plain)
             || own.is_some_and(|own| own.mechanism() == mechanism);
-        match offer(&mut sasl, of(mechanism), is_required) {
+        match offer(&mut sasl, of(mechanism), is_required, enabled.len() == 1) {
             Err(why) if !is_required => tracing::warn!(target: LOGGER, "{mechanism} is not offered: {why}"),
             offered => offered?,
         }
     }
+    if sasl.token_rules.is_some() && max_receive_bytes.is_none() {
+        // Tokens that list a user's groups can be large.
+        sasl.max_receive_bytes =
+            settings.number(&of(Mechanism::OauthBearer).key(node::SASL_SERVER_MAX_RECEIVE_SIZE))?;
+    }
     Ok(sasl)
 }
 
+/// What makes a listener accept other clients than Kafka does with the same settings.
+pub fn sasl_differences(settings: &Settings, listener: &str, server: &SaslServer) -> Vec<String> {
+    let of = |mechanism| OfListener { settings, listener, mechanism };
+    let offers = |mechanism| server.mechanisms().any(|offered| offered == mechanism);
+    let key = of(Mechanism::Plain).key(node::SASL_ENABLED_MECHANISMS);
+    let lost = settings.list(&key).into_iter().filter(|name| !Mechanism::from_name(name).is_some_and(offers));
+    let mut found = Vec::from_iter(lost.map(|name| {
+        format!("{name} would not be offered (see the warning), so its clients cannot connect: if it has none, remove it from {key}")
+    }));
+    let handler = of(Mechanism::OauthBearer).key(node::SASL_SERVER_CALLBACK_HANDLER_CLASS);
+    let of_oauth = [
+        (server.awaits_keys(), "OAUTHBEARER clients cannot connect without the provider's keys: check the JWKS URL"),
+        (
+            server.lacks_some_keys(),
+            "OAUTHBEARER tokens signed with the provider's P-521 or Ed448 keys are rejected: remove those keys from the JWKS",
+        ),
+        (
+            offers(Mechanism::OauthBearer) && !settings.is_given(&handler),
+            "for OAUTHBEARER, Kafka accepts only unsigned tokens by default, and Raftsman only signed ones: choose with \
+             listener.name.NAME.oauthbearer.sasl.server.callback.handler.class",
+        ),
+    ];
+    found.extend(of_oauth.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
+    found
+}
+
+/// Whether [`login`] has generated these credentials.
+pub fn is_generated(login: &Login) -> bool {
+    login.user_name().is_some_and(|name| *name == GENERATED.0)
+}
+
 /// Adds a mechanism. After an error nothing is changed.
-fn offer(sasl: &mut SaslSettings, values: OfListener<'_>, is_required: bool) -> Result<(), ConfigError> {
+fn offer(sasl: &mut SaslSettings, values: OfListener<'_>, is_required: bool, is_only: bool) -> Result<(), ConfigError> {
     let OfListener { settings, listener, mechanism } = values;
     let module = ModuleOptions::of_listener(values)?;
     let lifetime = Duration::from_millis(settings.number(&values.key(node::CONNECTIONS_MAX_REAUTH_MS))?);
     match mechanism {
-        Mechanism::Plain => sasl.users = plain_users(listener, module)?,
+        Mechanism::Plain => {
+            let own = sasl.own.as_ref().filter(|own| own.mechanism() == mechanism);
+            let generated = own.is_some_and(is_generated).then(|| GENERATED.clone());
+            match plain_users(listener, module) {
+                Err(why) if !is_only && (own.is_none() || generated.is_some()) => {
+                    tracing::warn!(target: LOGGER, "{why}")
+                }
+                users => sasl.users = users?,
+            }
+            sasl.users.extend(generated);
+        }
         Mechanism::Scram(_) => {}
         Mechanism::OauthBearer => {
             let checks = oauth::token_checks(&values, &module.options.unwrap_or_default(), is_required);
@@ -151,13 +205,19 @@ fn plain_users(listener: &str, module: ModuleOptions) -> Result<BTreeMap<String,
 /// The settings are incomplete, or the provider gives no token.
 pub fn login(settings: &Settings, listener: &str, traffic: NodeTraffic) -> Result<Login, ConfigError> {
     let key = match traffic {
-        NodeTraffic::InterBroker => node::SASL_MECHANISM_INTER_BROKER_PROTOCOL,
+        NodeTraffic::InterBroker | NodeTraffic::SingleNode => node::SASL_MECHANISM_INTER_BROKER_PROTOCOL,
         NodeTraffic::Controller => node::SASL_MECHANISM_CONTROLLER_PROTOCOL,
     };
     let name = settings.text(key).unwrap_or_default();
     let allowed = || settings.refuse(key, format!("one of {}, because {}", client::served(), client::not_served(name)));
     let values = OfListener { settings, listener, mechanism: Mechanism::from_name(name).ok_or_else(allowed)? };
-    let login = client::login(&values, values.mechanism, ModuleOptions::of_listener(values)?);
+    let mut module = ModuleOptions::of_listener(values)?;
+    if traffic == NodeTraffic::SingleNode && values.mechanism != Mechanism::OauthBearer && module.lacks_credentials() {
+        tracing::warn!(target: LOGGER, "{} has no username and password: set them before you add a broker", module.place);
+        let (name, password) = GENERATED.clone();
+        module.options = Some([("username".to_owned(), name), ("password".to_owned(), password)].into());
+    }
+    let login = client::login(&values, values.mechanism, module);
     let prepared = login.and_then(|login| match login.prepare() {
         Ok(()) => Ok(login),
         Err(why) => Err(format!("no OAuth token from {why}")),

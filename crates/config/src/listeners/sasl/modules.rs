@@ -8,10 +8,12 @@ use raftsman_settings::node;
 use raftsman_settings::syntax::jaas::{self, LoginModule};
 
 use super::values::OfListener;
-use crate::input::{ConfigError, JaasFile, process_environment};
+use crate::input::{ConfigError, JaasFile, JavaOptions};
 
 /// Kerberos is not served, but its module may stand beside others in a JAAS file.
 const KERBEROS_MODULE: &str = "Krb5LoginModule";
+
+const CREDENTIALS: [&str; 2] = ["username", "password"];
 
 pub(super) type Options = BTreeMap<String, String>;
 
@@ -62,7 +64,7 @@ impl ModuleOptions {
     /// the environment names.
     pub fn of_client(jaas_config: Option<&str>, mechanism: Mechanism) -> Result<ModuleOptions, String> {
         let key = node::SASL_JAAS_CONFIG;
-        let (place, modules) = match JaasFile::named_in(&process_environment().collect()) {
+        let (place, modules) = match JaasFile::named_in(&JavaOptions::of_process()) {
             Some(file) if jaas_config.is_none() => {
                 let missing = || format!("{key} is not set, and {} has no KafkaClient", file.path);
                 file.section(&["KafkaClient"])?.ok_or_else(missing)?
@@ -86,8 +88,15 @@ impl ModuleOptions {
                  PlainLoginModule, ScramLoginModule and OAuthBearerLoginModule are"
             ));
         }
-        let own = modules.into_iter().filter(|module| module.class == module_of(mechanism).1);
-        let options = own.map(|module| module.options).reduce(|first, later| later.into_iter().chain(first).collect());
+        let (own, others): (Vec<_>, Vec<_>) = modules.into_iter().partition(|it| it.class == module_of(mechanism).1);
+        // In Java, all modules of a section share their credentials. PLAIN needs no module of its own.
+        let shares = !own.is_empty() || mechanism == Mechanism::Plain;
+        let shared = others.into_iter().filter(|_| shares).map(|mut module| {
+            module.options.retain(|name, _| CREDENTIALS.contains(&name.as_str()));
+            module
+        });
+        let options = own.into_iter().chain(shared).map(|module| module.options);
+        let options = options.reduce(|first, later| later.into_iter().chain(first).collect());
         // A template that nobody has filled in gives a password that everybody can guess.
         match options.iter().flatten().find(|(_, value)| value.starts_with("${") && value.ends_with('}')) {
             Some((name, _)) => Err(format!(
@@ -96,6 +105,11 @@ impl ModuleOptions {
             )),
             None => Ok(ModuleOptions { place, options }),
         }
+    }
+
+    /// Whether there is a module, and it has neither a user name nor a password.
+    pub fn lacks_credentials(&self) -> bool {
+        self.options.as_ref().is_some_and(|options| CREDENTIALS.iter().all(|name| !options.contains_key(*name)))
     }
 
     pub fn require(self, mechanism: Mechanism) -> Result<Options, String> {

@@ -118,7 +118,9 @@ fn provider(
         backoff: values.millis(backoff)?.unwrap_or_default(),
         backoff_max: values.millis(backoff_max)?.unwrap_or_default(),
     };
-    Provider::new(&text, |key| options.get(key).cloned(), timeouts).map(Some).map_err(|why| format!("{url}: {why}"))
+    let java = values.java_options();
+    let ssl = |key: &str| options.get(key).cloned().or_else(|| java.get(key).map(str::to_owned));
+    Provider::new(&text, ssl, timeouts).map(Some).map_err(|why| format!("{url}: {why}"))
 }
 
 pub(super) fn login(values: &impl LoginValues, options: &Options) -> Result<Login, String> {

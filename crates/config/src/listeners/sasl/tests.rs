@@ -152,3 +152,36 @@ fn a_client_names_what_its_login_lacks() {
     let unsecured = "sasl.jaas.config=OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=ann;";
     assert_eq!(client(&[oauth, unsecured]).unwrap().user_name().as_deref(), Some("ann"));
 }
+
+#[test]
+fn oauth_has_kafkas_size_limit_unless_one_is_set() {
+    let limit = |line| listener(&[OAUTH, KEYS, ISSUER, AUDIENCE, line]).unwrap().max_receive_bytes;
+    assert_eq!([limit(""), limit("sasl.server.max.receive.size=9000")], [512 << 10, 9000]);
+}
+
+#[test]
+fn plain_needs_no_users_beside_another_mechanism() {
+    let jaas = "sasl.jaas.config=ScramLoginModule required username=node password=hunter2;\n";
+    let sasl = listener(&[jaas, "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512"]).unwrap();
+    assert_eq!((sasl.mechanisms.len(), sasl.users.len()), (2, 0));
+    assert_refused(listener(&[jaas, "sasl.enabled.mechanisms=PLAIN"]), "has no users");
+}
+
+#[test]
+fn credentials_come_from_any_module_or_are_generated_for_a_single_node() {
+    for mechanism in ["PLAIN", "SCRAM-SHA-512"] {
+        let own = |plain, scram, traffic| {
+            let jaas =
+                format!("sasl.jaas.config=PlainLoginModule required {plain}; ScramLoginModule required {scram};\n");
+            let settings = settings(&[&jaas, "sasl.mechanism.inter.broker.protocol=", mechanism]).unwrap();
+            login(&settings, "OUT", traffic).map_err(|error| error.to_string())
+        };
+        let given = "username=node password=hunter2";
+        for (plain, scram) in [(given, ""), ("", given)] {
+            assert_eq!(own(plain, scram, NodeTraffic::SingleNode).unwrap().user_name().as_deref(), Some("node"));
+        }
+        assert!(is_generated(&own("", "", NodeTraffic::SingleNode).unwrap()));
+        assert_refused(own("", "", NodeTraffic::InterBroker), "no username");
+        assert_refused(own("username=node", "", NodeTraffic::SingleNode), "no password");
+    }
+}

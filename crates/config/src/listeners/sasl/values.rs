@@ -6,11 +6,13 @@ use raftsman_sasl::Mechanism;
 use raftsman_settings::listener::Prefixed;
 use raftsman_settings::{Setting, Value};
 
-use crate::input::Settings;
+use crate::input::{JavaOptions, Settings};
 
 pub(super) trait LoginValues {
     /// The value that was set, else the default. It is never empty.
     fn text<T>(&self, setting: Setting<T>) -> Option<String>;
+
+    fn java_options(&self) -> JavaOptions;
 
     fn get<T: Value>(&self, setting: Setting<T>) -> Result<Option<T>, String> {
         let refused =
@@ -44,6 +46,10 @@ impl OfListener<'_> {
 }
 
 impl LoginValues for OfListener<'_> {
+    fn java_options(&self) -> JavaOptions {
+        self.settings.java_options().clone()
+    }
+
     fn text<T>(&self, setting: Setting<T>) -> Option<String> {
         self.settings.raw(&self.key(setting)).filter(|text| !text.is_empty()).map(str::to_owned)
     }
@@ -53,6 +59,10 @@ impl LoginValues for OfListener<'_> {
 pub(super) struct OfClient<'a>(pub &'a dyn Fn(&str) -> Option<String>);
 
 impl LoginValues for OfClient<'_> {
+    fn java_options(&self) -> JavaOptions {
+        JavaOptions::of_process()
+    }
+
     fn text<T>(&self, setting: Setting<T>) -> Option<String> {
         let is_set = |text: &String| !text.is_empty();
         self.0(setting.name()).filter(is_set).or_else(|| setting.key().default.map(str::to_owned).filter(is_set))

@@ -20,20 +20,17 @@ pub(super) fn alter_partition_reassignments(
     _rng: &mut impl Rng,
 ) -> Decision<AlterPartitionReassignmentsResponse> {
     let allow_replication_factor_change = request.allow_replication_factor_change;
-    if !call.is_authorized(Operation::Alter, Resource::Cluster) {
-        return Decision::unchanged(AlterPartitionReassignmentsResponse {
-            allow_replication_factor_change,
-            error_code: ErrorCode::ClusterAuthorizationFailed.code(),
-            error_message: Some("Cluster authorization failed.".into()),
-            ..Default::default()
-        });
-    }
+    // Java's client reports a denial only if the response lists every partition.
+    let is_authorized = call.is_authorized(Operation::Alter, Resource::Cluster);
+    let denial =
+        || (!is_authorized).then(|| refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."));
     let mut draft = Draft::new(call.context.image);
     let mut responses = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let partitions = draft.as_one_entry(|draft| {
             let answer = |wanted: &ReassignablePartition| {
-                let error = alter(call, draft, &topic.name, wanted, allow_replication_factor_change).err();
+                let error =
+                    denial().or_else(|| alter(call, draft, &topic.name, wanted, allow_replication_factor_change).err());
                 ReassignablePartitionResponse {
                     partition_index: wanted.partition_index,
                     error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code).code(),
@@ -44,8 +41,13 @@ pub(super) fn alter_partition_reassignments(
         });
         responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions });
     }
-    let response =
-        AlterPartitionReassignmentsResponse { allow_replication_factor_change, responses, ..Default::default() };
+    let response = AlterPartitionReassignmentsResponse {
+        allow_replication_factor_change,
+        error_code: denial().map_or(ErrorCode::None, |error| error.code).code(),
+        error_message: denial().map(|error| error.message.into()),
+        responses,
+        ..Default::default()
+    };
     draft.finish(response)
 }
 

@@ -15,6 +15,9 @@ settings! {
     TAKEOVER_WITHOUT: List = "takeover.without", LIST, "", AtStart, Live WhereSet;
         "IDs of nodes that a takeover from Kafka, or its rollback, does not wait for. Must be identical on all \
          controllers."
+    TAKEOVER_SKIP_UNREADABLE_RECORDS: bool = "takeover.skip.unreadable.records",
+        BOOLEAN, "false", AtStart, Live WhereSet;
+        "Allows a takeover from Kafka to drop group, offset and transaction records that Raftsman cannot read."
     CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS: i32 = "controller.quorum.election.timeout.ms", int(0), "1000", AtStart, Idle;
         "How long a controller waits for votes before it starts another election."
     CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS: i32 = "controller.quorum.election.backoff.max.ms",

@@ -107,7 +107,7 @@ settings! {
     SASL_LOGIN_CLASS: String = "sasl.login.class", CLASS, none, AtStart, Live;
         "SASL login class; only Kafka's built-in classes are supported."
     SASL_SERVER_MAX_RECEIVE_SIZE: i32 = "sasl.server.max.receive.size", INT, "524288", AtStart, Live;
-        "Maximum request size before authentication. The effective default is 32 KiB."
+        "Maximum request size before authentication. Without OAUTHBEARER, the effective default is 32 KiB."
     SASL_KERBEROS_SERVICE_NAME: String = "sasl.kerberos.service.name", TEXT, none, NotYet, Idle;
         "Kerberos service name of the brokers."
     SASL_KERBEROS_KINIT_CMD: String = "sasl.kerberos.kinit.cmd", TEXT, "/usr/bin/kinit", NotYet, Idle;

@@ -1,0 +1,124 @@
+//! Finds out, without a socket, whether TLS settings admit the same peers as under Kafka.
+
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, ClientConnection, Connection, Error, ServerConnection};
+
+use crate::certificate::{Certificate, unix_time};
+use crate::client::{ClientTls, client_config};
+use crate::error::TlsError;
+use crate::explain::{Side, explain};
+use crate::reload::Inputs;
+use crate::server::ServerTls;
+use crate::settings::{ClientAuth, TlsSettings};
+use crate::trust::{ServerVerifier, Trust, is_authority};
+
+const LABEL: &str = "dry run";
+
+impl TlsSettings {
+    /// Performs a handshake with a listener that has these settings. For a listener between nodes, the
+    /// client has the same settings. `maps_principal` says whether certificates name the user.
+    ///
+    /// # Errors
+    /// The handshake fails.
+    pub fn check_handshake(&self, host: &str, maps_principal: bool) -> Result<(), TlsError> {
+        let server = ServerTls::new(LABEL, self.clone())?;
+        let failed =
+            |(side, error)| TlsError::new(explain(&error, side)).about("the node's handshake with itself fails");
+        if self.is_between_nodes {
+            let client = ClientTls::new(LABEL, self.clone())?;
+            let accepted = handshake(&server, client.config(), client.server_name(host)?).map_err(failed)?;
+            return server.peer_principal(accepted.peer_certificates().filter(|_| maps_principal)).map(drop);
+        }
+        // The clients' stores are unknown, so this client trusts the listener's certificate and has none itself.
+        let own = Inputs::read(self.clone())?.identities()?.chains().map(|(own, _)| own.clone()).collect();
+        let client =
+            client_config(self, ServerVerifier { trust: Trust::new(own)?, accepts_any_host: true }, Arc::default())?;
+        match handshake(&server, Arc::new(client), std::net::Ipv4Addr::LOCALHOST.into()) {
+            Ok(_) | Err((Side::Server, Error::NoCertificatesPresented)) => Ok(()),
+            Err(error) => Err(failed(error)),
+        }
+    }
+
+    /// What makes this side accept other peers than Java does, each with its remedy.
+    ///
+    /// # Errors
+    /// A store cannot be read.
+    pub fn differences_from_java(&self, side: Side) -> Result<Vec<String>, TlsError> {
+        let mut found = Vec::new();
+        if !self.unsupported_suites.is_empty() {
+            found.push(format!(
+                "peers that need {} cannot connect; if none does, remove these from ssl.cipher.suites",
+                self.unsupported_suites.join(", ")
+            ));
+        }
+        if side == Side::Server && self.client_auth() == ClientAuth::None {
+            return Ok(found);
+        }
+        if self.truststore.is_none() {
+            found.push(
+                "without a truststore, Kafka trusts the JVM's CAs and Raftsman the operating system's; set \
+                 ssl.truststore.location, for example to the JVM's cacerts file"
+                    .to_owned(),
+            );
+            return Ok(found);
+        }
+        let (inputs, now) = (Inputs::read(self.clone())?, SystemTime::now());
+        let trust = inputs.trust()?;
+        found.extend(trust.certificates().filter_map(|trusted| unusable(&trusted, now)));
+        // Peers usually get their certificates in the same way as the node.
+        for (der, issuers) in inputs.identities()?.chains() {
+            let own = Certificate::parse(der)?;
+            if trust.verify_client(der, issuers, unix_time(now)).is_err()
+                && trust.verify_server(der, issuers, unix_time(now)).is_err()
+                && let Some(reason) = trust.unsupported(&own, issuers)
+            {
+                found.push(format!("a certificate like the node's own ({}) {reason}", own.subject_name()));
+            }
+        }
+        Ok(found)
+    }
+}
+
+fn unusable(trusted: &Certificate<'_>, now: SystemTime) -> Option<String> {
+    // `openssl req -x509` marks a peer's self-signed certificate as a CA, but gives it no key usage.
+    let may_be_a_peer = !is_authority(trusted) || matches!(trusted.key_usage(), Ok(None));
+    let why = match trusted.unsupported_key() {
+        Some(kind) => format!("has a key that is {kind}, so peers that depend on it"),
+        None if may_be_a_peer && trusted.check_dates(now).is_err() => {
+            "has expired or is not valid yet, so peers that present it".to_owned()
+        }
+        None => return None,
+    };
+    let subject = trusted.subject_name();
+    Some(format!("the trusted certificate {subject} {why} are rejected; replace it, or remove it from the truststore"))
+}
+
+/// Returns the server's end of the connection, or the side that failed first.
+fn handshake(
+    server: &ServerTls,
+    client: Arc<ClientConfig>,
+    name: ServerName<'static>,
+) -> Result<Connection, (Side, Error)> {
+    let (at_server, at_client) = (|error| (Side::Server, error), |error| (Side::Client, error));
+    let mut server = Connection::from(ServerConnection::new(server.config()).map_err(at_server)?);
+    let mut client = Connection::from(ClientConnection::new(client, name).map_err(at_client)?);
+    while client.wants_write() || server.wants_write() {
+        transfer(&mut client, &mut server).map_err(at_server)?;
+        transfer(&mut server, &mut client).map_err(at_client)?;
+    }
+    if server.is_handshaking() { Err(at_server(Error::HandshakeNotComplete)) } else { Ok(server) }
+}
+
+fn transfer(from: &mut Connection, to: &mut Connection) -> Result<(), Error> {
+    let failed = |error: std::io::Error| Error::General(error.to_string());
+    let mut bytes = Vec::new();
+    from.write_tls(&mut bytes).map_err(failed)?;
+    let mut rest = bytes.as_slice();
+    while !rest.is_empty() && to.read_tls(&mut rest).map_err(failed)? > 0 {
+        to.process_new_packets()?;
+    }
+    Ok(())
+}
