@@ -16,7 +16,11 @@ pub(super) fn run(data: &[u8]) {
 }
 
 pub(super) fn seeds() -> Vec<Vec<u8>> {
-    let rules =
-        ["DEFAULT, RULE:a/b/U", "RULE:^CN=(.*?),OU=(b)$/$1@$2/L, DEFAULT", r"RULE:(?!O)CN=(?<a>a)\/(.*)/${a}\/$23/"];
+    let rules = [
+        "DEFAULT, RULE:a/b/U",
+        "RULE:^CN=(.*?),OU=(b)$/$1@$2/L, DEFAULT",
+        r"RULE:(?!O)CN=(?<a>a)\/(.*)/${a}\/$23/",
+        r"RULE:(?ix)\QCN=\E[\w-.&&[^\x62-d]]{1,2}+\057\p{IsLatin}.*/x/",
+    ];
     rules.map(|rules| [&piece(rules.as_bytes())[..], "CN=a/ö,OU=b".as_bytes()].concat()).to_vec()
 }
