@@ -195,15 +195,15 @@ fn the_largest_bodies_and_lists_fit() {
             100_000,
             2,
         ),
-        ("create-topic", "{'settings':{<<'@':'',>>'':''}}", 4 * MIB, 2),
-        ("topic-settings", "{<<'@':'',>>'':''}", 4 * MIB, 2),
-        ("add-partitions", POINTS, 4 * MIB, 2),
-        ("delete-records", POINTS, 4 * MIB, 2),
+        ("create-topic", "{'settings':{<<'@':'',>>'':''}}", MIB / 2, 2),
+        ("topic-settings", "{<<'@':'',>>'':''}", MIB / 2, 2),
+        ("add-partitions", POINTS, MIB / 2, 2),
+        ("delete-records", POINTS, MIB / 2, 2),
         ("reset-offsets", offsets, 4 * MIB, 2),
-        ("user", "{'password':'p','mechanisms':[<<'a',>>'']}", 4 * MIB, 2),
-        ("create-acls", rules, 4 * MIB, 2),
-        ("delete-acls", rules, 4 * MIB, 2),
-        ("quota", "{'entity':{'user':'u'},'limits':{<<'@':1,>>'':1}}", 4 * MIB, 2),
+        ("user", "{'password':'p','mechanisms':[<<'a',>>'']}", MIB / 2, 2),
+        ("create-acls", rules, MIB / 2, 2),
+        ("delete-acls", rules, MIB / 2, 2),
+        ("quota", "{'entity':{'user':'u'},'limits':{<<'@':1,>>'':1}}", MIB / 2, 2),
     ] {
         flood(node.console, &format!("POST /api/{route}?name=t"), &filled(template, bytes), clients);
     }

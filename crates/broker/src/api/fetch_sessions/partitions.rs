@@ -249,7 +249,7 @@ mod tests {
         assert!(partitions.tell(0, &Err(ErrorCode::NotLeaderOrFollower)));
         assert!(partitions.tell(0, &Err(ErrorCode::NotLeaderOrFollower)), "an error is told each time");
         assert!(partitions.tell(0, &at(4)), "it is over");
-        let chunks = vec![b"records".as_slice().into()];
+        let chunks = vec![b"records".as_slice().into()].into();
         assert!(partitions.tell(0, &Ok(Fetched { high_watermark: 4, chunks, ..Fetched::default() })));
     }
 

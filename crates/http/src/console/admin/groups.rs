@@ -11,7 +11,7 @@ use raftsman_types::TopicPartition;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{outcome, parse};
+use super::{outcome, parse_up_to};
 use crate::console::answer::{Answer, Failure, Json};
 use crate::console::group::{self, Kind};
 use crate::console::query::Query;
@@ -88,6 +88,9 @@ pub(crate) async fn preview(State(console): State<Shared>, user: ConsoleUser, qu
     Ok(Json(json!({ "offsets": rows.collect::<Value>(), "members": group.described.members.len() })))
 }
 
+/// A reset lists every partition of the group.
+const RESET_BYTES: usize = 4 << 20;
+
 #[derive(Deserialize)]
 struct Reset {
     offsets: Vec<NewOffset>,
@@ -102,7 +105,7 @@ struct NewOffset {
 
 /// Commits offsets. The body is the answer of [`preview`].
 pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> Answer {
-    let (name, Reset { offsets }) = (query.need("name")?, parse(body).await?);
+    let (name, Reset { offsets }) = (query.need("name")?, parse_up_to(body, RESET_BYTES).await?);
     if offsets.is_empty() || offsets.iter().any(|new| new.offset < 0) {
         return Err(Failure::bad_request("a reset needs offsets, and none may be negative"));
     }

@@ -18,13 +18,18 @@ use serde_json::{Value, json};
 use super::answer::{Answer, Failure, Json};
 use super::query::Query;
 
-const BODY_BYTES: usize = 4 << 20;
+/// The client, the broker and the controller each copy every setting or rule of a request.
+const BODY_BYTES: usize = 512 << 10;
 /// Users, ACLs or quotas in one answer.
 const LISTED: usize = 2_000;
 
 async fn parse<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
-    let too_large = |_| Failure::bad_request(format!("the request body is incomplete or exceeds {BODY_BYTES} bytes"));
-    let body = to_bytes(body, BODY_BYTES).await.map_err(too_large)?;
+    parse_up_to(body, BODY_BYTES).await
+}
+
+async fn parse_up_to<T: DeserializeOwned>(body: Body, limit: usize) -> Result<T, Failure> {
+    let too_large = |_| Failure::bad_request(format!("the request body is incomplete or exceeds {limit} bytes"));
+    let body = to_bytes(body, limit).await.map_err(too_large)?;
     serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body))
         .map_err(|error| Failure::bad_request(format!("invalid request body: {error}")))
 }
