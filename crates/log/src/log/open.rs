@@ -17,7 +17,7 @@ use super::{Log, TailCache};
 use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_there};
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
-use crate::epoch_file::EpochFile;
+use crate::epoch_file::{EPOCH_FILE_NAME, EpochFile};
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{DirectoryEntry, FileSystem, Link, OpenMode};
 use crate::segment::Segment;
@@ -244,7 +244,10 @@ impl Log {
         let changed = stored.as_ref() != Some(&epochs) && !(stored.is_none() && epochs.entries().is_empty());
         let was_scanned = loaded.scanned_from.is_some();
         let is_unsynced = was_scanned && shutdown != PreviousShutdown::UncleanSynced;
-        if !is_unsynced {
+        if is_unsynced {
+            // If a power cut removed an epoch from this file, recovery would truncate that epoch's only batch.
+            loaded.side_files.push(storage.directory.join(EPOCH_FILE_NAME));
+        } else {
             // A torn tail was cut off durably.
             loaded.segments.iter_mut().for_each(|segment| segment.synced_size = segment.size);
         }

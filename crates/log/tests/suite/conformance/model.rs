@@ -280,6 +280,15 @@ fn restore_start(rig: &mut Rig, model: &mut Model) {
     model.end = rig.log.log_end_offset();
 }
 
+#[test]
+fn an_epoch_that_a_killed_process_wrote_survives_a_power_cut_after_the_next_flush() {
+    for sync in [Sync::Never, Sync::Before, Sync::After] {
+        let mut steps = vec![Step::Append { records: 3 }, Step::Restart, Step::NewEpoch, Step::Append { records: 1 }];
+        steps.extend([Step::Kill(sync), Step::Flush, Step::Crash { survival: 0 }]);
+        run(steps, LogConfig::default(), false);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
