@@ -6,15 +6,15 @@ use raftsman_testkit::counts::CountedCluster;
 fn produce_and_fetch_stay_within_their_allocations_and_copies() {
     let nodes = CountedCluster::start();
     let small = nodes.topic(10, 1);
-    let produce = nodes.count(300, |_| small.produce());
+    let produce = nodes.count(300, |_| small.produce()).minimum;
     assert!(produce.allocations <= 120, "{produce:?}");
-    let fetch = nodes.count(100, |batch| small.fetch(batch));
+    let fetch = nodes.count(100, |batch| small.fetch(batch)).minimum;
     assert!(fetch.allocations <= 50, "{fetch:?}");
 
     let large = nodes.topic(1, 1_000);
-    let produce = nodes.count(15, |_| large.produce());
+    let produce = nodes.count(15, |_| large.produce()).minimum;
     assert!(produce.copied_bytes <= 3 * large.payload_bytes as u64, "{produce:?}");
     // These batches have left the tail cache.
-    let fetch = nodes.count(13, |batch| large.fetch(batch));
+    let fetch = nodes.count(13, |batch| large.fetch(batch)).minimum;
     assert!(fetch.copied_bytes < large.payload_bytes as u64 / 2, "{fetch:?}");
 }

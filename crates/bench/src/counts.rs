@@ -32,7 +32,7 @@ pub fn run() -> Result {
 
 fn row(nodes: &CountedCluster, name: &str, rounds: i64, bytes: usize, step: impl Fn(i64) -> bool) -> Result {
     let (sleeps_before, times_before) = (thread_sleeps(&nodes.cluster)?, ThreadTimes::of_nodes(&nodes.cluster)?);
-    let counts = nodes.count(rounds, step);
+    let counts = nodes.count(rounds, step).median;
     let cpu_us = ThreadTimes::of_nodes(&nodes.cluster)?.since(&times_before).as_secs_f64() * 1e6 / rounds as f64;
     let sleeps = thread_sleeps(&nodes.cluster)?.saturating_sub(sleeps_before) as f64 / rounds as f64;
     let (allocations, copies) = (counts.allocations, counts.copied_bytes as f64 / bytes as f64);

@@ -1,5 +1,5 @@
-//! Counts the allocations and copies of single requests on three nodes. Unlike times, these counts
-//! hardly depend on the machine's load. The binary must be linked dynamically to glibc.
+//! Counts the allocations and copies of single requests on three nodes.
+//! The binary must be linked dynamically to glibc.
 
 use std::process::Command;
 use std::time::SystemTime;
@@ -20,6 +20,12 @@ use crate::{ClusterOptions, PATIENCE, ProcessCluster, execute, repository, wait_
 pub struct Counts {
     pub allocations: u64,
     pub copied_bytes: u64,
+}
+
+pub struct Rounds {
+    pub median: Counts,
+    /// Excludes the heartbeats that fall into most rounds on a slow machine.
+    pub minimum: Counts,
 }
 
 pub struct CountedCluster {
@@ -84,11 +90,11 @@ impl CountedCluster {
         topic
     }
 
-    /// Runs a step for each round and returns the medians, which exclude occasional background work.
+    /// Runs a step for each round.
     ///
     /// # Panics
     /// If a step returns false.
-    pub fn count(&self, rounds: i64, step: impl Fn(i64) -> bool) -> Counts {
+    pub fn count(&self, rounds: i64, step: impl Fn(i64) -> bool) -> Rounds {
         let mut totals = vec![self.totals()];
         assert!(totals[0][0] > 0, "nothing is counted: the binary is not linked dynamically to glibc");
         for round in 0..rounds {
@@ -98,9 +104,10 @@ impl CountedCluster {
         let [allocations, copied_bytes] = [0, 1].map(|kind| {
             let mut each = Vec::from_iter(totals.windows(2).map(|two| two[1][kind].saturating_sub(two[0][kind])));
             each.sort_unstable();
-            each[each.len() / 2]
+            each
         });
-        Counts { allocations, copied_bytes }
+        let at = |rank: usize| Counts { allocations: allocations[rank], copied_bytes: copied_bytes[rank] };
+        Rounds { median: at(allocations.len() / 2), minimum: at(0) }
     }
 
     fn totals(&self) -> [u64; 2] {
