@@ -160,3 +160,23 @@ fn controllers_answer_what_concerns_the_cluster_and_nothing_else() {
     assert!(serves_good_clients(address));
     assert!(cluster.nodes[0].is_running());
 }
+
+#[test]
+fn the_settings_of_a_standby_controller_can_be_changed() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(2, &[]));
+    for node in &mut cluster.nodes {
+        let listener = format!("CONTROLLER://{}", controller(node));
+        node.set("listeners", &listener);
+        node.set("advertised.listeners", &listener);
+        node.set("process.roles", "controller");
+        node.start();
+    }
+    for node in &cluster.nodes {
+        wait_until_some("the controller to accept a setting", PATIENCE, || {
+            let mut command = Command::new(raftsman_binary());
+            command.args(["kafka-configs", "--bootstrap-controller", &controller(node), "--alter", "--broker"]);
+            command.args([&node.id.to_string(), "--add-config", "max.connections=500"]);
+            command.status().unwrap().success().then_some(())
+        });
+    }
+}

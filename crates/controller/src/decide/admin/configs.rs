@@ -262,7 +262,8 @@ fn check_resource(image: &MetadataImage, resource: &ConfigResource) -> Result<()
                 let message = format!("Broker resource name '{}' is not a node.id.", resource.name);
                 return Err(refusal(ErrorCode::InvalidRequest, message));
             };
-            let is_controller = image.controller.is_some_and(|(controller, _)| controller == BrokerId(id));
+            let is_controller = image.controllers.contains_key(&BrokerId(id))
+                || image.controller.is_some_and(|(controller, _)| controller == BrokerId(id));
             if image.broker(BrokerId(id)).is_none() && !is_controller {
                 let message = format!("No broker with id {id} found.");
                 return Err(refusal(ErrorCode::BrokerIdNotRegistered, message));
