@@ -24,6 +24,6 @@ pub use input::{
 };
 pub use listeners::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
 pub use listeners::{Endpoint, ListenerMap, VoterAddress, client_login, join_host_port, parse_host_port};
-pub use listeners::{NodeTraffic, is_generated, login, sasl_differences, sasl_server};
+pub use listeners::{NodeTraffic, is_generated, login, sasl_differences, sasl_server, trial_login};
 pub use rest::{ProxyOptions, RestListener};
 pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig};

@@ -108,6 +108,11 @@ impl Certificates {
                 if applied.is_none() {
                     self.uses.iter().try_for_each(|used| used.activate(&config, &altered))?;
                 }
+                let (config, stores) = (config.clone(), altered.clone());
+                if let Ok(Some(warning)) = tokio::task::spawn_blocking(move || restart_lockout(&config, &stores)).await
+                {
+                    tracing::warn!("{warning}");
+                }
                 applied = Some(altered);
             }
         }
@@ -167,6 +172,17 @@ async fn next_altered(
         }
     }
     std::future::pending().await
+}
+
+/// A node reaches the quorum with the stores of its file, before it knows its dynamic stores.
+pub(crate) fn restart_lockout(config: &ServerConfig, altered: &BTreeMap<String, String>) -> Option<String> {
+    let (name, none) = (&config.listeners.of_controllers, BTreeMap::new());
+    let with = |altered| tls_settings(&config.settings, &config.listeners, name, altered).ok();
+    let error = with(altered)?.locks_out(&with(&none)?)?;
+    Some(format!(
+        "listener {name}: write the stores that were set with kafka-configs into server.properties too, or this node \
+         cannot rejoin the quorum after a restart ({error})"
+    ))
 }
 
 impl Use {

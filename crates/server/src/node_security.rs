@@ -62,7 +62,7 @@ impl NodeSecurity {
             own.extend(security.own_principals(config, &map.of_controllers, login.as_ref()));
         }
         for (listener, _) in &map.secondary_controllers {
-            security.listen(config, &listener.name, None)?;
+            security.listen_secondary(config, &listener.name);
         }
         let is_single = config.roles.broker && config.roles.controller && config.controller_endpoints().len() == 1;
         let traffic = if is_single { NodeTraffic::SingleNode } else { NodeTraffic::InterBroker };
@@ -140,6 +140,20 @@ impl NodeSecurity {
         };
         self.listeners.insert(name.to_owned(), security);
         Ok(())
+    }
+
+    /// Earlier releases ignored secondary controller listeners, so unusable settings do not prevent startup.
+    fn listen_secondary(&mut self, config: &ServerConfig, name: &str) {
+        if let Err(error) = self.listen(config, name, None) {
+            tracing::warn!("the controller listener {name} stays closed: {error}");
+        }
+        let is_open = |name: &str| self.listeners.get(name).is_some_and(ListenerSecurity::is_open);
+        if is_open(name) && !is_open(&config.listeners.of_controllers) {
+            tracing::warn!(
+                "the controller listener {name} has neither TLS nor SASL, unlike the quorum's listener: secure it, or \
+                 remove it from listeners"
+            );
+        }
     }
 
     /// The principals that a listener of this node sees when a node with the same settings connects,

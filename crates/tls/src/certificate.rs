@@ -16,6 +16,8 @@ use crate::error::TlsError;
 use crate::provider::ring_provider;
 use crate::subject;
 
+pub(crate) const ANY_POLICY: &[u8] = &[0x55, 0x1d, 0x20, 0];
+
 pub(crate) struct Certificate<'a>(X509Certificate<'a>);
 
 impl<'a> Deref for Certificate<'a> {
@@ -57,13 +59,24 @@ impl<'a> Certificate<'a> {
 
     /// Whether its name constraints include a directory name, which webpki cannot evaluate.
     pub fn constrains_subjects(&self) -> bool {
-        let Ok(Some(constraints)) = self.name_constraints() else { return false };
-        let subtrees = constraints.value.permitted_subtrees.iter().chain(&constraints.value.excluded_subtrees);
-        subtrees.flatten().any(|subtree| matches!(subtree.base, GeneralName::DirectoryName(_)))
+        self.constrains(|name| matches!(name, GeneralName::DirectoryName(_)))
     }
 
+    fn constrains(&self, is_of_kind: fn(&GeneralName<'_>) -> bool) -> bool {
+        let Ok(Some(constraints)) = self.name_constraints() else { return false };
+        let subtrees = constraints.value.permitted_subtrees.iter().chain(&constraints.value.excluded_subtrees);
+        subtrees.flatten().any(|subtree| is_of_kind(&subtree.base))
+    }
+
+    /// Whether its name constraints include an email address or URI, which webpki cannot evaluate.
+    pub fn constrains_emails_or_uris(&self) -> bool {
+        self.constrains(|name| matches!(name, GeneralName::RFC822Name(_) | GeneralName::URI(_)))
+    }
+
+    /// Whether it has a critical `requireExplicitPolicy`, which webpki rejects.
     pub fn requires_explicit_policy(&self) -> bool {
-        self.policy_constraints().is_ok_and(|found| found.is_some_and(|it| it.value.require_explicit_policy.is_some()))
+        self.policy_constraints()
+            .is_ok_and(|found| found.is_some_and(|it| it.critical && it.value.require_explicit_policy.is_some()))
     }
 
     /// The type of its key, if signatures of that key cannot be verified.
@@ -105,11 +118,11 @@ impl<'a> Certificate<'a> {
         }
     }
 
-    fn alternative_names(&self) -> &[GeneralName<'a>] {
+    pub fn alternative_names(&self) -> &[GeneralName<'a>] {
         self.subject_alternative_name().ok().flatten().map_or(&[], |names| &names.value.general_names)
     }
 
-    fn dns_names(&self) -> Vec<String> {
+    pub fn dns_names(&self) -> Vec<String> {
         let dns = |name: &GeneralName<'_>| match name {
             GeneralName::DNSName(name) => Some(name.to_ascii_lowercase()),
             _ => None,
@@ -117,7 +130,7 @@ impl<'a> Certificate<'a> {
         self.alternative_names().iter().filter_map(dns).collect()
     }
 
-    fn addresses(&self) -> impl Iterator<Item = IpAddr> {
+    pub fn addresses(&self) -> impl Iterator<Item = IpAddr> {
         self.alternative_names().iter().filter_map(|name| {
             let GeneralName::IPAddress(bytes) = name else { return None };
             let v4 = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
@@ -133,7 +146,11 @@ impl<'a> Certificate<'a> {
     /// The last CN, which names the host if no alternative name does.
     fn host_in_subject(&self) -> Option<String> {
         let counts = self.subject_alternative_name().is_ok() && self.dns_names().is_empty();
-        self.subject().iter_common_name().last().filter(|_| counts).and_then(|name| subject::text(name.attr_value()))
+        self.common_name().filter(|_| counts)
+    }
+
+    pub fn common_name(&self) -> Option<String> {
+        self.subject().iter_common_name().last().and_then(|name| subject::text(name.attr_value()))
     }
 
     pub fn hosts(&self) -> Vec<String> {
@@ -181,15 +198,15 @@ impl<'a> Certificate<'a> {
             "1.2.840.113549.1.1.4" => Some("MD5"),
             "1.2.840.113549.1.1.5" | "1.2.840.10045.4.1" => Some("SHA-1"),
             "1.2.840.10040.4.3" | "2.16.840.1.101.3.4.3.2" => Some("DSA"),
+            "1.2.840.113549.1.1.14" | "1.2.840.10045.4.3.1" => Some("SHA-224"),
             "1.2.840.10045.4.3.4" => Some("ECDSA and SHA-512"),
             _ => None,
         }
     }
 }
 
-/// Whether this is a policy extension that cannot make Java reject a chain, even if it is critical.
+/// Whether this is a policy extension that is accepted even if it is critical.
 pub(crate) fn allows_any_policy(extension: &X509Extension<'_>) -> bool {
-    const ANY_POLICY: &[u8] = &[0x55, 0x1d, 0x20, 0];
     match extension.parsed_extension() {
         ParsedExtension::PolicyMappings(list) => list.mappings.iter().all(|it| {
             it.issuer_domain_policy.as_bytes() != ANY_POLICY && it.subject_domain_policy.as_bytes() != ANY_POLICY

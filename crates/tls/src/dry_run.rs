@@ -1,5 +1,6 @@
 //! Finds out, without a socket, whether TLS settings admit the same peers as under Kafka.
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::SystemTime;
 
@@ -10,10 +11,11 @@ use crate::certificate::{Certificate, unix_time};
 use crate::client::{ClientTls, client_config};
 use crate::error::TlsError;
 use crate::explain::{Side, explain};
+use crate::identity::Identities;
 use crate::reload::Inputs;
 use crate::server::ServerTls;
 use crate::settings::{ClientAuth, TlsSettings};
-use crate::trust::{ServerVerifier, Trust, is_authority};
+use crate::trust::{ServerVerifier, Trust, is_authority, is_constrained};
 
 const LABEL: &str = "dry run";
 
@@ -32,14 +34,80 @@ impl TlsSettings {
             let accepted = handshake(&server, client.config(), client.server_name(host)?).map_err(failed)?;
             return server.peer_principal(accepted.peer_certificates().filter(|_| maps_principal)).map(drop);
         }
-        // The clients' stores are unknown, so this client trusts the listener's certificate and has none itself.
-        let own = Inputs::read(self.clone())?.identities()?.chains().map(|(own, _)| own.clone()).collect();
-        let client =
-            client_config(self, ServerVerifier { trust: Trust::new(own)?, accepts_any_host: true }, Arc::default())?;
-        match handshake(&server, Arc::new(client), std::net::Ipv4Addr::LOCALHOST.into()) {
+        // The node's own certificate need not be valid for a client, so this client has none.
+        match handshake(&server, self.trusting_client(Identities::default())?, Ipv4Addr::LOCALHOST.into()) {
             Ok(_) | Err((Side::Server, Error::NoCertificatesPresented)) => Ok(()),
             Err(error) => Err(failed(error)),
         }
+    }
+
+    /// Presents a listener's own certificate to that listener as a client certificate.
+    ///
+    /// # Errors
+    /// The listener rejects the certificate.
+    pub fn check_client_auth(&self, maps_principal: bool) -> Result<(), TlsError> {
+        let server = ServerTls::new(LABEL, self.clone())?;
+        let client = self.trusting_client(Inputs::read(self.clone())?.identities()?)?;
+        let accepted = handshake(&server, client, Ipv4Addr::LOCALHOST.into())
+            .map_err(|(side, error)| TlsError::new(explain(&error, side)))?;
+        let chain = accepted.peer_certificates().ok_or_else(|| TlsError::new("its CA is not in the truststore"))?;
+        server.peer_principal(maps_principal.then_some(chain)).map(drop)
+    }
+
+    /// The clients' truststores are unknown, so this client trusts the listener's own certificates.
+    fn trusting_client(&self, identities: Identities) -> Result<Arc<ClientConfig>, TlsError> {
+        let own = Inputs::read(self.clone())?.identities()?.chains().map(|(own, _)| own.clone()).collect();
+        let verifier = ServerVerifier { trust: Trust::new(own)?, accepts_any_host: true };
+        client_config(self, verifier, Arc::new(identities)).map(Arc::new)
+    }
+
+    /// Why a node with the `other` settings cannot join nodes that accept each other with these settings.
+    pub fn locks_out(&self, other: &TlsSettings) -> Option<TlsError> {
+        let connect = |from: &TlsSettings, to: &TlsSettings| {
+            let mut from = from.clone();
+            from.accepts_any_host = true;
+            let (client, server) = (ClientTls::new(LABEL, from)?, ServerTls::new(LABEL, to.clone())?);
+            let accepted = handshake(&server, client.config(), Ipv4Addr::LOCALHOST.into());
+            accepted.map(drop).map_err(|(side, error)| TlsError::new(explain(&error, side)))
+        };
+        if self == other || connect(self, self).is_err() {
+            return None;
+        }
+        connect(other, self).and_then(|()| connect(self, other)).err()
+    }
+
+    /// Signs in a listener's stores that clients have certificates which only Java accepts.
+    ///
+    /// # Errors
+    /// A store cannot be read.
+    pub fn suspected_differences(&self) -> Result<Vec<String>, TlsError> {
+        if self.client_auth() == ClientAuth::None || self.truststore.is_none() {
+            return Ok(Vec::new());
+        }
+        let inputs = Inputs::read(self.clone())?;
+        let (trust, identities) = (inputs.trust()?, inputs.identities()?);
+        let mut found = Vec::new();
+        for ca in trust.certificates().filter(is_authority) {
+            let name = ca.subject_name();
+            if is_constrained(&ca) {
+                found.push(format!("only Kafka accepts certificates outside the name constraints of the CA {name}"));
+            }
+            found.extend(ca.unsupported_signature().map(|algorithm| {
+                format!(
+                    "the CA {name} is signed with {algorithm}, and client certificates signed that way are rejected"
+                )
+            }));
+        }
+        for der in identities.chains().flat_map(|(_, issuers)| issuers) {
+            let ca = Certificate::parse(der)?;
+            if ca.constrains_emails_or_uris() {
+                found.push(format!(
+                    "certificates of the CA {} with an email address or URI are rejected",
+                    ca.subject_name()
+                ));
+            }
+        }
+        Ok(found)
     }
 
     /// What makes this side accept other peers than Java does, each with its remedy.

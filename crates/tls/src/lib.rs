@@ -6,7 +6,7 @@
 //! the files change. `dry_run` finds what works with Java and not here.
 //!
 //! Reading order: `settings`; `store` (the file formats); `identity` (our own key and chain);
-//! `trust` and `path` (whether a peer's chain is accepted); `reload`; `server` and `client`.
+//! `trust`, `path` and `restrictions` (whether a peer's chain is accepted); `reload`; `server` and `client`.
 
 mod authority;
 mod certificate;
@@ -20,6 +20,7 @@ mod mapping;
 mod path;
 mod provider;
 mod reload;
+mod restrictions;
 mod server;
 mod settings;
 mod store;

@@ -16,23 +16,33 @@ use crate::store::der::{OCTET_STRING, wrap};
 /// The DER encoding of `critical: TRUE`.
 const CRITICAL: [u8; 3] = [1, 1, 0xff];
 
-/// The caller checks the key usages.
-pub(crate) fn validate(
-    leaf: &Certificate<'_>,
-    intermediates: &[Certificate<'_>],
+/// Returns the path from below the trusted CA down to `leaf`. The caller checks the key usages and
+/// the `restrictions`.
+pub(crate) fn validate<'a>(
+    leaf: &'a Certificate<'a>,
+    intermediates: &'a [Certificate<'a>],
     anchors: &[TrustAnchor<'_>],
     algorithms: &[&'static dyn SignatureVerificationAlgorithm],
     now: UnixTime,
-) -> Result<(), webpki::Error> {
+) -> Result<Vec<&'a Certificate<'a>>, webpki::Error> {
     let mut originals = Vec::new();
-    let leaf = without_marks(leaf, &mut originals);
-    let intermediates: Vec<_> = intermediates.iter().map(|link| without_marks(link, &mut originals)).collect();
+    let leaf_copy = without_marks(leaf, &mut originals);
+    let copies: Vec<_> = intermediates.iter().map(|link| without_marks(link, &mut originals)).collect();
+    // Otherwise a certificate with altered marks could borrow the signature of its genuine twin.
+    if originals.iter().any(|a| originals.iter().any(|b| a.copy == b.copy && a.signed != b.signed)) {
+        return Err(webpki::Error::BadDer);
+    }
     let adapted: Vec<_> =
         algorithms.iter().map(|&algorithm| OverOriginals { algorithm, originals: &originals }).collect();
     let adapted: Vec<_> = adapted.iter().map(|algorithm| algorithm as &dyn SignatureVerificationAlgorithm).collect();
-    EndEntityCert::try_from(&leaf)?
-        .verify_for_usage(&adapted, anchors, &intermediates, now, AnyUsage, None, None)
-        .map(drop)
+    let peer = EndEntityCert::try_from(&leaf_copy)?;
+    let verified = peer.verify_for_usage(&adapted, anchors, &copies, now, AnyUsage, None, None)?;
+    let mut path = vec![leaf];
+    for link in verified.intermediate_certificates() {
+        let at = copies.iter().position(|copy| *copy == link.der()).ok_or(webpki::Error::UnknownIssuer)?;
+        path.insert(0, &intermediates[at]);
+    }
+    Ok(path)
 }
 
 /// The signed part of a certificate, as webpki sees it and as the CA signed it.
@@ -54,10 +64,8 @@ fn without_marks(certificate: &Certificate<'_>, originals: &mut Vec<Original>) -
             copy[before.len() - 1] = 0;
         }
     }
-    if copy != raw {
-        let end = end_of(signed);
-        originals.push(Original { copy: copy[end - signed.len()..end].to_vec(), signed: signed.to_vec() });
-    }
+    let end = end_of(signed);
+    originals.push(Original { copy: copy[end - signed.len()..end].to_vec(), signed: signed.to_vec() });
     copy.into()
 }
 

@@ -15,7 +15,7 @@ use crate::certificate::unix_time;
 use crate::error::TlsError;
 use crate::explain::{Side, explain};
 use crate::identity::{Identities, date_warning};
-use crate::settings::{ClientAuth, TlsSettings};
+use crate::settings::{ClientAuth, JVM_TRUSTSTORE, TlsSettings};
 use crate::store;
 use crate::trust::Trust;
 
@@ -24,13 +24,18 @@ use crate::trust::Trust;
 pub(crate) struct Inputs {
     pub settings: TlsSettings,
     keystore: Vec<u8>,
-    truststore: Vec<u8>,
+    /// The JVM's truststore may be unreadable for a listener that verifies no certificates.
+    truststore: Result<Vec<u8>, TlsError>,
 }
 
 impl Inputs {
     pub fn read(settings: TlsSettings) -> Result<Inputs, TlsError> {
         let keystore = settings.keystore.as_ref().map_or(Ok(Vec::new()), store::read)?;
-        let truststore = settings.truststore.as_ref().map_or(Ok(Vec::new()), store::read)?;
+        let truststore = match &settings.truststore {
+            Some(of_jvm) if of_jvm.setting == JVM_TRUSTSTORE => store::read(of_jvm),
+            Some(own) => Ok(store::read(own)?),
+            None => Ok(Vec::new()),
+        };
         Ok(Inputs { settings, keystore, truststore })
     }
 
@@ -41,8 +46,15 @@ impl Inputs {
     }
 
     pub fn trust(&self) -> Result<Trust, TlsError> {
+        if let Some(option) = self.settings.revocation {
+            return Err(TlsError::new(format!(
+                "{option}=true is not supported, so revoked certificates would be accepted; deny their principals \
+                 with ACLs, and remove the option"
+            )));
+        }
         let Some(settings) = &self.settings.truststore else { return Trust::of_system() };
-        store::trusted(&self.truststore, settings).and_then(Trust::new).map_err(|error| error.about(settings))
+        let bytes = self.truststore.as_ref().map_err(TlsError::clone)?;
+        store::trusted(bytes, settings).and_then(Trust::new).map_err(|error| error.about(settings))
     }
 }
 

@@ -27,7 +27,7 @@ const SUITES: &str = node::SSL_CIPHER_SUITES.name();
 const IDENTIFICATION: &str = node::SSL_ENDPOINT_IDENTIFICATION_ALGORITHM.name();
 const MAPPING_RULES: &str = node::SSL_PRINCIPAL_MAPPING_RULES.name();
 
-const JVM_TRUSTSTORE: &str = "-Djavax.net.ssl.trustStore";
+pub(crate) const JVM_TRUSTSTORE: &str = "-Djavax.net.ssl.trustStore";
 const JVM_TRUSTSTORE_PASSWORD: &str = "-Djavax.net.ssl.trustStorePassword";
 const JVM_REVOCATION: &str = "-Dcom.sun.net.ssl.checkRevocation";
 
@@ -96,6 +96,8 @@ pub struct TlsSettings {
     /// `None` stands for the authorities of the operating system.
     pub(crate) truststore: Option<StoreSettings>,
     client_auth: ClientAuth,
+    /// The option that asks for revocation checks, if it is on.
+    pub(crate) revocation: Option<&'static str>,
     /// Java's names of the suites that the settings leave. Empty stands for all.
     suites: Vec<String>,
     /// The entries of `ssl.cipher.suites` that are not supported.
@@ -145,12 +147,6 @@ impl TlsSettings {
         for (key, known) in JAVA_CHOICES {
             values.choice(key, known)?;
         }
-        if values.text(JVM_REVOCATION).is_some_and(|value| value.eq_ignore_ascii_case("true")) {
-            return Err(TlsError::new(format!(
-                "{JVM_REVOCATION}=true is not supported, so revoked certificates would be accepted; deny their \
-                 principals with ACLs, and remove the option"
-            )));
-        }
         let is_true = |key| Ok::<_, TlsError>(values.choice(key, &["true", "false"])? == Some("true"));
         values.choice(IDENTIFICATION, &["https", "ldaps"])?;
         let rules = lookup(MAPPING_RULES).map(|rules| MappingRules::parse(&rules)).transpose();
@@ -162,6 +158,10 @@ impl TlsSettings {
                 Some("requested") => ClientAuth::Requested,
                 _ => ClientAuth::None,
             },
+            revocation: values
+                .text(JVM_REVOCATION)
+                .filter(|it| it.eq_ignore_ascii_case("true"))
+                .map(|_| JVM_REVOCATION),
             suites: values.suites()?,
             unsupported_suites: values.list(SUITES).into_iter().filter(|name| !is_supported(name)).collect(),
             accepts_any_host: lookup(IDENTIFICATION).is_some_and(|algorithm| algorithm.trim().is_empty()),

@@ -22,8 +22,8 @@ use x509_parser::extensions::{ExtendedKeyUsage, KeyUsage, NSCertType, ParsedExte
 
 use crate::certificate::{Certificate, allows_any_policy};
 use crate::error::TlsError;
-use crate::path;
 use crate::provider::ring_provider;
+use crate::{path, restrictions};
 
 /// Java refuses handshake messages above 32 KiB. Without the list, clients choose for themselves.
 const MAX_HINT_BYTES: usize = 30_000;
@@ -128,7 +128,8 @@ impl Trust {
     ) -> Result<(), Error> {
         let issuers = intermediates.iter().filter_map(|der| parse(der).ok());
         let issuers: Vec<_> = issuers.filter(|link| link.may(KeyUsage::key_cert_sign)).collect();
-        path::validate(leaf, &issuers, &self.authorities.roots, self.algorithms.all, now).map_err(|error| match error {
+        let path = path::validate(leaf, &issuers, &self.authorities.roots, self.algorithms.all, now);
+        let path = path.map_err(|error| match error {
             webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => untrusted(leaf),
             webpki::Error::CertExpired { .. } | webpki::Error::CertNotValidYet { .. } => {
                 refused(leaf, "has an intermediate CA that has expired or is not valid yet; renew the chain")
@@ -138,7 +139,8 @@ impl Trust {
                 "violates its CA's name constraints, or has a constrained email address or URI; reissue it",
             ),
             error => refused(leaf, &format!("has an invalid chain ({error}); check the chain with openssl verify")),
-        })
+        })?;
+        restrictions::check(&path).map_err(|reason| refused(leaf, reason))
     }
 
     fn verify_directly_issued(&self, leaf: &Certificate<'_>) -> Result<(), Error> {
@@ -158,7 +160,8 @@ impl Trust {
             }
             _ => Ok(()),
         };
-        Ok(leaf.extensions().iter().try_for_each(check)?)
+        leaf.extensions().iter().try_for_each(check)?;
+        restrictions::check(&[leaf]).map_err(|reason| refused(leaf, reason))
     }
 
     /// What a rejected chain has that Java supports, with the remedy. The text continues a sentence
@@ -238,7 +241,7 @@ pub(crate) fn is_authority(certificate: &Certificate<'_>) -> bool {
 }
 
 /// Whether a CA in the truststore has name constraints that are enforced.
-fn is_constrained(certificate: &Certificate<'_>) -> bool {
+pub(crate) fn is_constrained(certificate: &Certificate<'_>) -> bool {
     certificate.constrains_names() && !certificate.constrains_subjects()
 }
 

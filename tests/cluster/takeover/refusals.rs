@@ -161,3 +161,54 @@ fn unreadable_coordinator_records_are_skipped_only_on_request() {
     let (code, report) = check(node);
     assert!(code == Some(0) && report.contains("would be skipped"), "{report}");
 }
+
+/// Adds a listener and returns its address.
+fn add_listener(node: &mut ProcessNode, protocol: &str) -> String {
+    let address = node.free_address().to_string();
+    node.set("listeners", &format!("{},EXTRA://{address}", node.setting("listeners").unwrap()));
+    node.set("listener.security.protocol.map", &format!("PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,EXTRA:{protocol}"));
+    address
+}
+
+#[test]
+fn every_mechanism_of_a_client_listener_is_tried() {
+    let mut cluster = kafkas_cluster(1);
+    let node = cluster.node(1);
+    let (crates, token) = (repository().join("crates"), node.directory().join("token"));
+    let path = |name: &str| crates.join(name).display().to_string();
+    fs::write(&token, fs::read_to_string(path("sasl/testdata/tokens.txt")).unwrap().lines().next().unwrap()).unwrap();
+    add_listener(node, "SASL_SSL");
+    node.set("ssl.keystore.location", &path("tls/tests/stores/ec.pem"));
+    node.set("ssl.truststore.location", &path("tls/tests/stores/ca.crt"));
+    node.set("listener.name.extra.ssl.client.auth", "required");
+    node.set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,OAUTHBEARER");
+    node.set("sasl.jaas.config", "PlainLoginModule required user_a=b;");
+    node.set(
+        "listener.name.extra.oauthbearer.sasl.server.callback.handler.class",
+        "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
+    );
+    node.set("sasl.oauthbearer.jwks.endpoint.url", &format!("file:{}", path("sasl/testdata/keys.json")));
+    node.set("sasl.oauthbearer.token.endpoint.url", &format!("file:{}", token.display()));
+    node.set("sasl.oauthbearer.expected.issuer", "issuer");
+    node.set("sasl.oauthbearer.expected.audience", "kafka");
+    let (code, report) = check(node);
+    assert_eq!((code, report.matches(": accepted\n").count()), (Some(0), 4), "{report}");
+
+    node.set("sasl.oauthbearer.expected.audience", "other");
+    assert_refused(node, &["itself with OAUTHBEARER", "takeover.clients.verified=true"]);
+    node.set("takeover.clients.verified", "true");
+    let (code, report) = check(node);
+    assert!(code == Some(0) && report.contains("OAUTHBEARER: rejected"), "{report}");
+}
+
+#[test]
+fn an_unusable_secondary_controller_listener_blocks_a_takeover_but_not_startup() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    let address = add_listener(cluster.node(1), "SASL_PLAINTEXT");
+    cluster.node(1).set("controller.listener.names", "CONTROLLER,EXTRA");
+    cluster.start_nodes();
+    cluster.tools().create_topic("served", 1, 1);
+    assert!(std::net::TcpStream::connect(address).is_err());
+    give_back(&mut cluster.nodes);
+    assert_refused(cluster.node(1), &["EXTRA: it would stay closed", "Kerberos"]);
+}

@@ -171,6 +171,7 @@ fn add_listeners(node: &mut ProcessNode) -> Cases {
                 rest.split_once('=').map(|(key, value)| (format!("listener.name.{name}.{key}"), with_stores(value)));
             match (kind, setting) {
                 ("set", Some((key, value))) => node.set(&key, &value),
+                ("confirm", _) => cases.remedies.push(("takeover.clients.verified".into(), "true".into())),
                 ("remedy", Some(setting)) => cases.remedies.push(setting),
                 _ => {
                     let words = common.split(' ').chain(rest.split_whitespace());

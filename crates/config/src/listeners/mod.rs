@@ -14,7 +14,7 @@ pub(super) use map::RolesWanted;
 pub use sasl::client_login;
 #[cfg(test)]
 pub(super) use sasl::sasl_settings;
-pub use sasl::{NodeTraffic, is_generated, login, sasl_differences, sasl_server};
+pub use sasl::{NodeTraffic, is_generated, login, sasl_differences, sasl_server, trial_login};
 pub(super) use tls::check_effect;
 pub use tls::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
 pub(super) use warnings::warnings;

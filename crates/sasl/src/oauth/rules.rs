@@ -94,6 +94,9 @@ impl TokenRules {
         if tolerated_until <= now {
             return Err(invalid(format!("the token expired {} s ago", now.0.saturating_sub(expires.0) / 1000)));
         }
+        if matches!(self.trust, Trust::Signed { .. }) && jwt.time("iat").is_none() {
+            return Err(invalid("the token has no issue time: have the provider add the claim iat"));
+        }
         if jwt.claims.contains_key("nbf") && jwt.time("nbf").is_none_or(|from| from.0.saturating_sub(skew) > now.0) {
             return Err(invalid("the token is not valid yet: compare the clocks of this node and of the provider"));
         }

@@ -50,7 +50,8 @@ fn merged(mut base: Value, changes: Value) -> Value {
 
 fn unsigned(header: Value, claims: Value) -> String {
     let header = merged(json!({"alg": "EdDSA", "kid": "a"}), header);
-    let claims = merged(json!({"sub": "ann", "iss": "issuer", "aud": ["x", "kafka"], "exp": SECONDS + 60}), claims);
+    let claims =
+        merged(json!({"sub": "ann", "iss": "issuer", "aud": ["x", "kafka"], "iat": 1, "exp": SECONDS + 60}), claims);
     [header, claims].map(|part| BASE64.encode(part.to_string())).join(".")
 }
 
@@ -100,6 +101,8 @@ fn claims_are_checked() {
     for (claims, why) in [
         (json!({"exp": SECONDS - 30}), "expired"),
         (json!({"exp": -1e300}), "expired"),
+        (json!({"iat": null}), "iat"),
+        (json!({"iat": "today"}), "iat"),
         (json!({"exp": null}), "expiry"),
         (json!({"nbf": SECONDS + 31}), "not valid yet"),
         (json!({"nbf": "soon"}), "not valid yet"),

@@ -32,6 +32,7 @@ pub struct CheckReport {
     summary: Vec<String>,
     comes_along: Vec<String>,
     defaults: Vec<String>,
+    trials: Vec<String>,
     warnings: Vec<String>,
     findings: Findings,
 }
@@ -59,7 +60,7 @@ pub(super) fn dry_run(
     replicas: &[SurveyedReplica],
 ) -> Result<Findings, TakeoverError> {
     let mut report = CheckReport::default();
-    report.findings.obstacles = listeners::obstacles(config, security, image)?;
+    report.findings.obstacles = listeners::check(config, security, image)?.obstacles;
     report.check_records(config, directories, image, replicas)?;
     Ok(report.findings)
 }
@@ -101,7 +102,9 @@ impl CheckReport {
         self.findings.obstacles.extend(newer.replicas_ahead_of(&kafka));
         if let Some(security) = &security {
             security.certificates.warn();
-            self.findings.obstacles.extend(listeners::obstacles(config, security, &image)?);
+            let checked = listeners::check(config, security, &image)?;
+            self.trials = checked.trials;
+            self.findings.obstacles.extend(checked.obstacles);
             self.findings.obstacles.extend(listeners::revived_password(config, security, &image));
         }
         self.describe(&image, &kafka, &replicas);
@@ -266,6 +269,7 @@ impl fmt::Display for CheckReport {
             ("Comes along", &self.comes_along),
             ("Does not come along, or has no effect", &self.findings.losses),
             ("Defaults that differ", &self.defaults),
+            ("Authentication of the node to itself", &self.trials),
             ("Warnings", &self.warnings),
             ("Stands in the way", &self.findings.obstacles),
         ];

@@ -6,72 +6,150 @@ use std::sync::Arc;
 
 use raftsman_broker::cluster::{MetadataCache, MetadataCredentials};
 use raftsman_broker::config::altered_stores;
-use raftsman_config::{ServerConfig, is_generated, sasl_differences, tls_settings};
+use raftsman_config::{ServerConfig, is_generated, sasl_differences, tls_settings, trial_login};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::{block_on, current_thread};
-use raftsman_net::{ClientAuth, Login, Mechanism, SecurityProtocol, TlsSide};
+use raftsman_net::{ClientAuth, Login, Mechanism, SaslServer, SecurityProtocol, TlsSide};
 use raftsman_sasl::{salt_password, scram_credential};
+use raftsman_settings::node::TAKEOVER_CLIENTS_VERIFIED;
 use raftsman_types::BrokerId;
 
 use super::TakeoverError;
+use crate::certificates::restart_lockout;
 use crate::node_security::NodeSecurity;
 use crate::users::token_key;
 
 /// Differences that depend on the clients, which the check cannot see.
 const OF_TLS: &str = "the check cannot see clients: those that need TLS 1.1 or older, CBC cipher suites, or RSA or DHE \
     key exchange are rejected (docs/security/tls.md)";
-const OF_MTLS: &str = "the check cannot see client certificates. Unlike Kafka, Raftsman rejects SHA-1 and ECDSA-SHA512 \
-    signatures; DSA, P-521, Ed448 and RSASSA-PSS keys; RSA keys below 2048 bits; and name constraints on email \
+const OF_MTLS: &str = "the check cannot see client certificates. Unlike Kafka, Raftsman rejects SHA-1, SHA-224 and \
+    ECDSA-SHA512 signatures; DSA, P-521, Ed448 and RSASSA-PSS keys; RSA keys below 2048 bits; \
+    more than six intermediate CAs; and name constraints on email \
     addresses or URIs. An intermediate CA must be in the truststore if it has name constraints on directory names, \
     requires an explicit policy, or issues X.509 v1 or CA certificates to clients (docs/security/tls.md)";
-const OF_OAUTH: &str = "the check cannot see OAuth tokens. Unlike Kafka, Raftsman rejects ES512 and Ed448 signatures, \
-    and accepts signed tokens without an iat claim (docs/security/logins.md)";
+const OF_OAUTH: &str = "the check cannot see OAuth tokens. Unlike Kafka, Raftsman rejects ES512 and Ed448 signatures \
+    (docs/security/logins.md)";
 
-/// Returns the obstacles, and logs what the check cannot decide.
-pub(super) fn obstacles(
+/// The result of trying a node's listeners.
+#[derive(Debug, Default)]
+pub(super) struct ListenerCheck {
+    pub obstacles: Vec<String>,
+    /// One line for each way in which the node has tried to authenticate to itself.
+    pub trials: Vec<String>,
+    /// Obstacles that apply only if certain clients exist, which only the operator knows.
+    suspected: Vec<String>,
+}
+
+/// Tries all listeners, and logs what the check cannot decide.
+pub(super) fn check(
     config: &ServerConfig,
     security: &NodeSecurity,
     image: &MetadataImage,
-) -> Result<Vec<String>, TakeoverError> {
+) -> Result<ListenerCheck, TakeoverError> {
     let (map, altered) = (&config.listeners, altered_stores(image, BrokerId(config.node_id)));
-    let metadata = MetadataCache::default();
-    metadata.publish(Arc::new(image.clone()));
-    let credentials = MetadataCredentials::new(metadata, token_key(&config.settings));
-    let runtime = current_thread().build().map_err(TakeoverError::of)?;
-    let (mut obstacles, mut notes) = (Vec::new(), std::collections::BTreeSet::new());
+    let (mut check, mut notes) = (ListenerCheck::default(), std::collections::BTreeSet::new());
     for name in map.used() {
-        let mut found = Vec::new();
+        let (listener, about) = (security.listeners.get(name), |text: String| format!("listener {name}: {text}"));
+        if listener.is_none() && name != map.of_controllers {
+            check.obstacles.push(about("it would stay closed (see the warning): correct it, or remove it".to_owned()));
+            continue;
+        }
+        let sasl = listener.and_then(|listener| listener.sasl.as_ref());
         if map.protocols.of(name).is_some_and(SecurityProtocol::has_tls) {
             let tls = tls_settings(&config.settings, map, name, &altered).map_err(TakeoverError::of)?;
-            notes.extend([OF_TLS].into_iter().chain((tls.client_auth() != ClientAuth::None).then_some(OF_MTLS)));
-            obstacles.extend(security.certificates.check_replacement(config, name, &altered).err().map(|error| {
-                format!("the stores that were set with kafka-configs cannot replace those of the file: {error}")
-            }));
-            found.extend(of_tls(config, security, name, &altered)?);
-        }
-        if let Some(sasl) = security.listeners.get(name).and_then(|listener| listener.sasl.as_ref()) {
-            notes.extend(sasl.mechanisms().any(|it| it == Mechanism::OauthBearer).then_some(OF_OAUTH));
-            found.extend(sasl_differences(&config.settings, name, sasl));
-            if let Some(login) = own_login(config, security, name)
-                && let Err(why) = block_on(&runtime, sasl.check_login(login, &credentials))
-            {
-                found.push(format!(
-                    "the node cannot authenticate to itself with {}: {why}; correct its credentials",
-                    login.mechanism()
-                ));
+            notes.insert(OF_TLS);
+            check.obstacles.extend(security.certificates.check_replacement(config, name, &altered).err().map(
+                |error| {
+                    format!("the stores that were set with kafka-configs cannot replace those of the file: {error}")
+                },
+            ));
+            check.obstacles.extend(of_tls(config, security, name, &altered)?.into_iter().map(about));
+            if listener.is_some() && tls.client_auth() != ClientAuth::None {
+                notes.insert(OF_MTLS);
+                // `of_tls` has reported unreadable stores.
+                check.suspected.extend(tls.suspected_differences().unwrap_or_default().into_iter().map(about));
+                check.record(name, "mTLS", tls.check_client_auth(sasl.is_none()).err().map(|it| it.to_string()));
             }
         }
-        obstacles.extend(found.iter().map(|text| format!("listener {name}: {text}")));
+        if let Some(sasl) = sasl {
+            notes.extend(sasl.mechanisms().any(|it| it == Mechanism::OauthBearer).then_some(OF_OAUTH));
+            check.obstacles.extend(sasl_differences(&config.settings, name, sasl).into_iter().map(about));
+            check.try_sasl(config, name, sasl, own_login(config, security, name), image);
+        }
     }
     if notes.contains(OF_TLS) {
-        obstacles.extend(config.settings.java_options().ignored_restrictions().map(|option| {
+        check.obstacles.extend(restart_lockout(config, &altered));
+        check.obstacles.extend(config.settings.java_options().ignored_restrictions().map(|option| {
             format!(
                 "the JVM option {option} may restrict TLS, and is ignored: use ssl.* settings instead, and remove it"
             )
         }));
     }
+    for text in &check.suspected {
+        if config.settings.flag(TAKEOVER_CLIENTS_VERIFIED) {
+            tracing::warn!("{text}");
+        } else {
+            check.obstacles.push(format!("{text}; if no client is affected, set {TAKEOVER_CLIENTS_VERIFIED}=true"));
+        }
+    }
     notes.iter().for_each(|note| tracing::warn!("{note}"));
-    Ok(obstacles)
+    Ok(check)
+}
+
+impl ListenerCheck {
+    fn record(&mut self, listener: &str, method: &str, rejection: Option<String>) {
+        let outcome = rejection.map_or_else(|| "accepted".to_owned(), |why| format!("rejected: {why}"));
+        self.trials.push(format!("listener {listener}, {method}: {outcome}"));
+    }
+
+    /// Tries each mechanism. `own` is the node's login, if nodes connect to this listener.
+    fn try_sasl(
+        &mut self,
+        config: &ServerConfig,
+        name: &str,
+        sasl: &SaslServer,
+        own: Option<&Login>,
+        image: &MetadataImage,
+    ) {
+        for mechanism in sasl.mechanisms() {
+            let (own, mut image) = (own.filter(|own| own.mechanism() == mechanism), image.clone());
+            let login = own.cloned().map_or_else(|| trial_login(&config.settings, name, mechanism), Ok);
+            let (login, method) = match (login, mechanism) {
+                (Ok(login), _) => (login, mechanism.to_string()),
+                // The metadata has only hashes of passwords. This user exists only in a copy of the image.
+                (Err(_), Mechanism::Scram(variant)) => {
+                    let (user, iterations) = ("takeover-check", 4096);
+                    let salted = salt_password(variant, user.as_bytes(), b"salt", iterations);
+                    let credential = scram_credential(variant, &salted, b"salt", iterations);
+                    image.scram_users.insert((user.into(), variant), Arc::new(credential));
+                    (Login::scram(variant, user, user), format!("{mechanism} with a temporary user"))
+                }
+                (Err(why), _) => {
+                    self.trials.push(format!("listener {name}, {mechanism}: not tried: {why}"));
+                    continue;
+                }
+            };
+            let rejection = authenticate(config, sasl, &login, image).err();
+            if let Some(why) = &rejection {
+                let text = format!("listener {name}: the node cannot authenticate to itself with {mechanism}: {why}");
+                // Kafka rejects a wrong password too, but may accept a token that fails here.
+                if own.is_some() {
+                    self.obstacles.push(format!("{text}; correct its credentials"));
+                } else if mechanism == Mechanism::OauthBearer {
+                    self.suspected.push(text);
+                }
+            }
+            self.record(name, &method, rejection);
+        }
+    }
+}
+
+fn authenticate(config: &ServerConfig, sasl: &SaslServer, login: &Login, image: MetadataImage) -> Result<(), String> {
+    let metadata = MetadataCache::default();
+    metadata.publish(Arc::new(image));
+    let credentials = MetadataCredentials::new(metadata, token_key(&config.settings));
+    let runtime = current_thread().build().map_err(|error| error.to_string())?;
+    block_on(&runtime, sasl.check_login(login, &credentials))
 }
 
 fn of_tls(

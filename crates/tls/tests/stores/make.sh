@@ -118,10 +118,10 @@ sign expired-version1 ca '' -days -1
 with expired-version1 expired-version1 <expired-version1.key
 leaf subject '/DC=org/C=DE/ST=Köln/L= x /street=a;b/O=A, B/OU=x+UID=u/title=t/CN=al=ce #1/emailAddress=a@b.c' ca ''
 
-# corporate NAME CA-EXTENSIONS OWN-EXTENSIONS: a chain below an intermediate CA.
+# corporate NAME CA-EXTENSIONS OWN-EXTENSIONS [SUBJECT]: a chain below an intermediate CA.
 corporate() {
   leaf middle /CN=middle self-signed "basicConstraints=critical,CA:true\n$2"
-  leaf "$1" /O=Shop/CN=ann middle "$3"
+  leaf "$1" "${4:-/O=Shop/CN=ann}" middle "$3"
   cat middle.crt >>"$1.pem"
   rm middle.pem
 }
@@ -134,6 +134,20 @@ corporate policy-qualifier '' "$host\ncertificatePolicies=critical,@p\n[p]\npoli
 corporate unknown-critical '' "$host\n$policy\n1.2.3.4=critical,ASN1:NULL"
 corporate dns-permitted 'nameConstraints=critical,permitted;DNS:localhost' "$host"
 corporate dns-excluded "$policy\nnameConstraints=critical,excluded;DNS:localhost" "$host"
+required='policyConstraints=requireExplicitPolicy:0\ncertificatePolicies=1.2.3.4'
+corporate required-present "$required" "$host\n$policy"
+corporate required-missing "$required" "$host"
+corporate required-mapped "$required\npolicyMappings=1.2.3.4:1.2.3.5" "$host\ncertificatePolicies=1.2.3.5"
+corporate required-unmapped "$required\npolicyMappings=1.2.3.4:1.2.3.5" "$host\n$policy"
+corporate required-inhibited "$required\ninhibitAnyPolicy=critical,0" "$host\ncertificatePolicies=2.5.29.32.0"
+corporate ca-qualifier 'certificatePolicies=critical,@p\n[p]\npolicyIdentifier=1.2.3.4\nCPS.1=http://example.com' "$host"
+names='nameConstraints=permitted;DNS:shop.example,excluded;DNS:hr.shop.example,permitted;email:shop.example'
+names+=',permitted;IP:10.0.0.0/255.0.0.0'
+corporate cn-inside "$names" keyUsage=digitalSignature /CN=a.Shop.example/emailAddress=a@shop.example
+corporate cn-outside "$names" keyUsage=digitalSignature /CN=workshop.example
+corporate cn-excluded "$names" keyUsage=digitalSignature /CN=hr.shop.example
+corporate cn-address "$names" keyUsage=digitalSignature /CN=192.0.2.1
+corporate email-outside "$names" keyUsage=digitalSignature /CN=shop.example/emailAddress=a@workshop.example
 corporate version1-below '' ''
 corporate subject-constrained 'nameConstraints=critical,permitted;dirName:n\n[n]\nO=Shop' "$host"
 cp middle.crt subject-constraining.pem

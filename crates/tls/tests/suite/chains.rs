@@ -29,6 +29,8 @@ fn what_java_accepts_is_accepted() {
         ("any-usage.pem", "self-signed.pem"),
         ("policies.pem", "self-signed.pem"),
         ("policy-qualifier.pem", "self-signed.pem"),
+        ("required-present.pem", "self-signed.pem"),
+        ("required-mapped.pem", "self-signed.pem"),
         ("dns-permitted.pem", "self-signed.pem"),
         ("subject-constrained.pem", "subject-constraining.pem"),
         ("version1.pem", "version1.pem"),
@@ -56,6 +58,14 @@ fn foreign_and_expired_certificates_are_refused() {
         ("policies.pem", "ca.crt", "not a trusted CA"),
         ("policy-missing.pem", "self-signed.pem", "CN=middle requires an explicit policy"),
         ("unknown-critical.pem", "self-signed.pem", "UnsupportedCriticalExtension"),
+        ("required-missing.pem", "self-signed.pem", "lacks a certificate policy"),
+        ("required-unmapped.pem", "self-signed.pem", "lacks a certificate policy"),
+        ("required-inhibited.pem", "self-signed.pem", "lacks a certificate policy"),
+        ("ca-qualifier.pem", "self-signed.pem", "qualifiers"),
+        ("cn-outside.pem", "self-signed.pem", "CN or email address"),
+        ("cn-excluded.pem", "self-signed.pem", "CN or email address"),
+        ("cn-address.pem", "self-signed.pem", "CN or email address"),
+        ("email-outside.pem", "self-signed.pem", "CN or email address"),
         ("dns-excluded.pem", "self-signed.pem", "violates its CA's name constraints"),
         ("version1-below.pem", "self-signed.pem", "X.509 v1"),
         ("subject-constrained.pem", "self-signed.pem", "name constraints on directory names; add the CA"),
@@ -148,7 +158,17 @@ fn every_byte_of_a_chain_with_critical_policies_is_verified() {
         for at in 0..der.len() {
             let mut changed = chain.clone();
             changed[link][at] ^= 0xff;
-            assert!(!is_accepted(changed), "byte {at} of certificate {link}");
+            assert!(!is_accepted(changed.clone()), "byte {at} of certificate {link}");
+            if link == 0 {
+                changed.push(der.clone());
+                assert!(!is_accepted(changed), "byte {at}, beside the genuine certificate");
+            }
         }
     }
+}
+
+#[test]
+fn a_subject_within_the_name_constraints_is_accepted() {
+    let [as_client, _] = both_ways("cn-inside.pem", "self-signed.pem");
+    assert!(as_client.unwrap().unwrap().ends_with("CN=a.Shop.example"));
 }

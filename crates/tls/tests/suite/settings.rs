@@ -88,7 +88,18 @@ fn the_jvm_truststore_applies_unless_a_setting_names_one() {
     assert_fails(dial("", "self-signed.pem"), "not trusted");
     assert_fails(dial("truststore.location=@self-signed.pem", "rsa.pem"), "not a trusted CA");
     assert_fails(raftsman_tls::ClientTls::new("", settings(&jvm[..1])), "set -Djavax.net.ssl.trustStorePassword");
-    assert_fails(try_settings(&["-Dcom.sun.net.ssl.checkRevocation=true"]), "revoked certificates");
+}
+
+#[test]
+fn jvm_options_fail_only_where_certificates_are_verified() {
+    for (option, part) in [
+        ("-Dcom.sun.net.ssl.checkRevocation=true", "revoked certificates"),
+        ("-Djavax.net.ssl.trustStore=@gone", "no such file"),
+    ] {
+        assert_eq!(connect(&server(&[EC, option]), &client(&[TRUST_CA]), "localhost"), Ok(None));
+        assert_fails(raftsman_tls::ServerTls::new("", settings(&[EC, option, "client.auth=requested"])), part);
+        assert_fails(raftsman_tls::ClientTls::new("", settings(&[option])), part);
+    }
 }
 
 #[test]
@@ -130,4 +141,18 @@ fn a_dry_run_names_what_java_would_accept() {
     ] {
         assert!(with(line).contains(part), "{line}: {}", with(line));
     }
+}
+
+#[test]
+fn a_dry_run_finds_peers_that_may_be_locked_out() {
+    let with = |line| settings(&[EC, TRUST_CA, "client.auth=required", line]);
+    let suspected = |line| with(line).suspected_differences().unwrap().concat();
+    assert_eq!(suspected(""), "");
+    assert!(suspected("truststore.location=@constrained.crt").contains("name constraints"));
+    assert!(suspected("keystore.location=@cn-inside.pem").contains("email address"));
+    assert_eq!(with("").check_client_auth(true), Ok(()));
+    assert_fails(with("keystore.location=@server-only.pem").check_client_auth(true), "clientAuth");
+    assert_eq!(with("keystore.location=@rsa.pem").locks_out(&with("")), None);
+    let other_ca = settings(&[&keystore("policies.pem"), "truststore.location=@self-signed.pem"]);
+    assert!(other_ca.locks_out(&with("")).unwrap().to_string().contains("not a trusted CA"));
 }

@@ -119,6 +119,26 @@ pub fn sasl_differences(settings: &Settings, listener: &str, server: &SaslServer
     found
 }
 
+/// Credentials from a listener's settings that the listener should accept. Blocks while an OAuth token
+/// is fetched.
+///
+/// # Errors
+/// Why the settings provide none.
+pub fn trial_login(settings: &Settings, listener: &str, mechanism: Mechanism) -> Result<Login, String> {
+    let values = OfListener { settings, listener, mechanism };
+    let module = ModuleOptions::of_listener(values).map_err(|error| error.to_string())?;
+    if mechanism == Mechanism::Plain {
+        let user = plain_users(listener, module).ok().and_then(|mut users| users.pop_first());
+        return user.map(|(name, password)| Login::plain(&name, &password)).ok_or_else(|| "it has no users".to_owned());
+    }
+    // Kafka's examples give brokers an unsigned token as a placeholder, even beside a validator of signed tokens.
+    if mechanism == Mechanism::OauthBearer && oauth::lacks_signed_token(&values) {
+        return Err(format!("the node gets no token without {}", node::SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL));
+    }
+    let login = client::login(&values, mechanism, module)?;
+    login.prepare().map(|()| login)
+}
+
 /// Whether [`login`] has generated these credentials.
 pub fn is_generated(login: &Login) -> bool {
     login.user_name().is_some_and(|name| *name == GENERATED.0)

@@ -89,6 +89,12 @@ pub(super) fn token_checks(
     Ok((rules, Some(KeySource { provider, refresh: refresh.max(KEYS_REFRESH_MIN), is_required })))
 }
 
+/// Whether the listener requires signed tokens, and the node has no source of one.
+pub(super) fn lacks_signed_token(values: &impl LoginValues) -> bool {
+    values.text(node::SASL_SERVER_CALLBACK_HANDLER_CLASS).as_deref() != Some(UNSECURED_VALIDATOR)
+        && values.text(node::SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL).is_none()
+}
+
 fn unsecured_rules(options: &Options) -> Result<TokenRules, String> {
     let option = |name: &str, default: &str| {
         options.get(&format!("unsecuredValidator{name}")).map_or(default, |value| value.trim()).to_owned()

@@ -15,6 +15,8 @@ settings! {
     TAKEOVER_WITHOUT: List = "takeover.without", LIST, "", AtStart, Live WhereSet;
         "IDs of nodes that a takeover from Kafka, or its rollback, does not wait for. Must be identical on all \
          controllers."
+    TAKEOVER_CLIENTS_VERIFIED: bool = "takeover.clients.verified", BOOLEAN, "false", AtStart, Live WhereSet;
+        "Confirms that the differences from Kafka that a takeover suspects do not affect your clients."
     TAKEOVER_SKIP_UNREADABLE_RECORDS: bool = "takeover.skip.unreadable.records",
         BOOLEAN, "false", AtStart, Live WhereSet;
         "Allows a takeover from Kafka to drop group, offset and transaction records that Raftsman cannot read."
