@@ -29,8 +29,6 @@ pub(crate) struct Housekeeping {
     copy_at: Option<MonotonicTime>,
     /// When the next deleted replica has to be removed, as of the last check.
     removal_at: Option<MonotonicTime>,
-    /// How often the followers' quota was distributed.
-    distributions: usize,
     /// The last answer of a controller whose session had passed when this was reported; at first the start.
     reported_answer: MonotonicTime,
 }
@@ -45,7 +43,6 @@ impl Housekeeping {
             expiration_at: now + core.config.producer_id_check_interval,
             copy_at: next_copy(core),
             removal_at: None,
-            distributions: 0,
             reported_answer: core.contact.last_answer(),
         }
     }
@@ -71,10 +68,15 @@ impl Housekeeping {
                 }
             }
         }
+        if !work.send_streams.is_empty() {
+            core.followers.share_appends();
+        }
         for send_stream in work.send_streams {
             send_stream.tick();
         }
-        self.distribute_quota(core, work.streams);
+        if !work.streams.is_empty() {
+            FetchStream::distribute_quota(work.streams, core.throttle.allowance(ThrottledSide::Follower, core.now()));
+        }
         for leader in work.leaders {
             leader.tick();
         }
@@ -128,25 +130,6 @@ impl Housekeeping {
         };
         tracing::warn!(broker = %core.me(), "{cause}: leaders on this broker continue while all eligible replicas follow them; retention and \
              compaction are paused");
-    }
-
-    /// Distributes the follower quota that has accrued among the streams with throttled
-    /// subscriptions.
-    fn distribute_quota(&mut self, core: &Core, mut streams: Vec<Arc<FetchStream>>) {
-        if streams.is_empty() {
-            return;
-        }
-        // A different stream comes first each time, so that a quota too small for all of them is
-        // used in turns.
-        self.distributions = self.distributions.wrapping_add(1);
-        streams.sort_unstable_by_key(|stream| stream.leader);
-        let first = self.distributions % streams.len();
-        streams.rotate_left(first);
-        let mut left = core.throttle.allowance(ThrottledSide::Follower, core.now());
-        for (served, stream) in streams.iter().enumerate() {
-            let share = left.div_ceil(streams.len() - served);
-            left = left.saturating_sub(stream.tick(share));
-        }
     }
 
     /// Removes files of deleted replicas whose delay is over, for a limited time. It goes on with the

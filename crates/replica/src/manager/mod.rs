@@ -27,7 +27,7 @@ use crate::moves::Moves;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory, FetchStream};
 use crate::requests::unavailable::ReplicaUnavailable;
-use crate::subscriptions::spread::stream_of;
+use crate::subscriptions::spread::{stream_count, stream_of};
 use crate::{
     Acks, AppendError, AppendOrigin, Appended, Appender, CleanerConfig, DeleteRecordsError, FetchError, FetchRead,
     FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
@@ -383,13 +383,22 @@ impl ReplicaManager {
 impl Replicas {
     /// The stream to a partition's leader, which is opened if there is none.
     pub fn stream(&self, leader: BrokerId, at: TopicIdPartition) -> Arc<FetchStream> {
+        let index = stream_of(at, stream_count(&self.core.image(), &self.core.config));
         let mut streams = self.streams.lock();
-        let stream = streams.entry((leader, stream_of(at, self.core.config.fetchers))).or_insert_with(|| {
+        let stream = streams.entry((leader, index)).or_insert_with(|| {
             let stream = FetchStream::new(&self.core, leader);
             self.drivers.stream_begun(&self.core, &stream);
             stream
         });
         Arc::clone(stream)
+    }
+
+    /// Closes the streams to all leaders.
+    pub fn stop_streams(&self) {
+        let streams = std::mem::take(&mut *self.streams.lock());
+        for stream in streams.values() {
+            stream.stop();
+        }
     }
 
     /// All replicas, ordered by id, so that a simulation takes the same steps in every run.
@@ -409,10 +418,7 @@ impl Replicas {
     /// Ends the tasks and threads and drops the work that is queued for them.
     pub fn stop_working(&self) {
         self.moves.stop();
-        let streams = std::mem::take(&mut *self.streams.lock());
-        for stream in streams.values() {
-            stream.stop();
-        }
+        self.stop_streams();
         self.drivers.stop();
         self.core.isr_queue.clear();
         self.core.housekeeping.stop();

@@ -10,6 +10,7 @@ use raftsman_types::TopicIdPartition;
 use crate::ReplicaManager;
 use crate::partition::Partition;
 use crate::settings::CurrentImage;
+use crate::subscriptions::spread::stream_count;
 
 /// The topic and broker settings that affect how replicas lead and follow.
 const OF_ROLES: [&str; 4] = [
@@ -39,6 +40,14 @@ impl ReplicaManager {
             if changed.iter().any(|key| OF_ROLES.contains(key)) {
                 affected.extend(replicas.iter().map(|replica| replica.at));
             }
+        }
+        let config = &self.inner.core.config;
+        let (old, new) = (stream_count(before, config), stream_count(image, config));
+        if old != new {
+            tracing::info!("num.replica.fetchers changes from {old} to {new}");
+            // All streams are replaced, because a leader rejects a subscription that moves to an older stream.
+            self.inner.stop_streams();
+            affected.extend(self.assigned(image));
         }
         // Replicas that were opened at startup get their first settings here.
         for change in delta.partitions.iter().filter(|change| before.partition(change.at).is_none()) {

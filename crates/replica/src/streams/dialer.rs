@@ -50,6 +50,8 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         let mut was_connected = false;
         let mut connection = FollowerConnection::begin(&core, &stream);
         let ended = run_connection(&core, &mut connection, &address, &mut was_connected).await;
+        // A leader also ends a stream that this side has closed, and that end can be noticed first.
+        let ended = if connection.is_superseded() { StreamEnd::Superseded } else { ended };
         connection.ended();
         backoff = if was_connected { Duration::ZERO } else { policy.after(backoff) };
         match ended {

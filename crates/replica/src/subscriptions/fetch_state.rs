@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use raftsman_replication::Allowances;
 use raftsman_rpc::replica as pb;
-use raftsman_types::TopicIdPartition;
+use raftsman_types::{MonotonicTime, TopicIdPartition};
 
 /// The most subscriptions, and the most acks, in one frame.
 const PER_FRAME_MAX: usize = 1000;
@@ -37,6 +37,8 @@ pub(super) struct FetchStreamState<R> {
     pub allowances: BTreeMap<u32, pb::Allowance>,
     /// The value of `Throttle::follower_rate_changes` when the current allowances were given.
     pub rate_changes: u64,
+    /// When this stream last got a share of the follower quota.
+    pub allowed_at: MonotonicTime,
     /// The leader's last probe, until it is answered.
     pub probe: Option<u64>,
     /// Bytes that were processed and not yet returned to the leader as credit.
@@ -62,6 +64,7 @@ impl<R> Default for FetchStreamState<R> {
             throttled: Allowances::default(),
             allowances: BTreeMap::new(),
             rate_changes: 0,
+            allowed_at: MonotonicTime::default(),
             probe: None,
             credit: 0,
             stopped: false,

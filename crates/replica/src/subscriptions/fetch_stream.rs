@@ -183,9 +183,21 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         Some(partition)
     }
 
+    /// Distributes up to `bytes` of the follower quota among streams with throttled subscriptions.
+    ///
+    /// A leader sends a whole batch for any allowance. Many small allowances would therefore exceed
+    /// the quota many times over, so the streams use a small quota in turns.
+    pub fn distribute_quota(mut streams: Vec<Arc<Self>>, mut bytes: usize) {
+        streams.sort_by_cached_key(|stream| (stream.state.lock().allowed_at, stream.leader));
+        for (served, stream) in streams.iter().enumerate() {
+            let shares = (bytes / stream.owner.config().frame_bytes).clamp(1, streams.len() - served);
+            bytes = bytes.saturating_sub(stream.tick(bytes / shares));
+        }
+    }
+
     /// Distributes up to `bytes` among the throttled subscriptions. Returns how many were given
     /// out.
-    pub fn tick(self: &Arc<Self>, bytes: usize) -> usize {
+    fn tick(self: &Arc<Self>, bytes: usize) -> usize {
         self.housekeeping_queued.store(false, Ordering::Release);
         let mut state = self.state.lock();
         let state = &mut *state;
@@ -206,6 +218,9 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         let shares = state.throttled.distribute(bytes, self.owner.config().frame_bytes);
         let spent = shares.iter().map(|(_, bytes)| *bytes).fold(0, usize::saturating_add);
         self.spend(spent);
+        if spent > 0 {
+            state.allowed_at = self.owner.now();
+        }
         for (subscription, bytes) in shares {
             state.allow(subscription, Some(bytes as u64));
         }
@@ -307,14 +322,15 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
     }
 
     pub fn is_superseded(&self, generation: u64) -> bool {
-        self.state.lock().generation != generation
+        let state = self.state.lock();
+        state.stopped || state.generation != generation
     }
 
     /// The next frame of a connection; `None` when it must be closed.
     pub fn poll_frame(&self, generation: u64, cx: &mut Context<'_>) -> Poll<Option<pb::FollowerFrame>> {
         self.waker.register(cx.waker());
         let mut state = self.state.lock();
-        if state.generation != generation {
+        if state.stopped || state.generation != generation {
             return Poll::Ready(None);
         }
         match state.take_frame(self.credit_window() / 4) {

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
@@ -24,7 +25,18 @@ impl<O: StreamOwner + TicksStreams<SendStream<O>>> FollowerStreams<O> {
 
     /// Asks all followers whether they still follow.
     pub fn probe(&self) {
-        let open: Vec<Arc<SendStream<O>>> = self.open.lock().iter().filter_map(Weak::upgrade).collect();
-        open.iter().for_each(|send_stream| send_stream.request_probe());
+        self.open().iter().for_each(|send_stream| send_stream.request_probe());
+    }
+
+    /// Tells each stream about appends on its follower's other streams. A stream without appends lifts
+    /// its catch-up limit, but its backlog would delay the other streams on the follower's disks.
+    pub fn share_appends(&self) {
+        let (busy, quiet): (Vec<_>, Vec<_>) = self.open().into_iter().partition(|stream| stream.take_appended());
+        let busy: BTreeSet<_> = busy.iter().map(|stream| stream.follower).collect();
+        quiet.iter().filter(|stream| busy.contains(&stream.follower)).for_each(|stream| stream.appended_elsewhere());
+    }
+
+    fn open(&self) -> Vec<Arc<SendStream<O>>> {
+        self.open.lock().iter().filter_map(Weak::upgrade).collect()
     }
 }

@@ -8,3 +8,5 @@ pub(crate) mod replica;
 mod send_state;
 pub(crate) mod send_stream;
 pub(crate) mod spread;
+#[cfg(test)]
+mod tests;

@@ -41,6 +41,7 @@ pub(crate) struct SendStream<O: StreamOwner> {
     state: Mutex<SendStreamState<O::Replica>>,
     waker: AtomicWaker,
     housekeeping_queued: AtomicBool,
+    appended: AtomicBool,
     /// The send time of the last probe that the follower has answered, in microseconds; 0 for none.
     probed: AtomicU64,
 }
@@ -60,6 +61,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
             state: Mutex::new(SendStreamState::new(owner.config().catch_up_bytes)),
             waker: AtomicWaker::new(),
             housekeeping_queued: AtomicBool::new(false),
+            appended: AtomicBool::new(false),
             probed: AtomicU64::new(0),
         })
     }
@@ -165,6 +167,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
 
     /// Queues a subscription because its partition's log has grown by `bytes`.
     pub fn has_data(self: &Arc<Self>, subscription: u32, bytes: usize) {
+        self.appended.store(true, Ordering::Relaxed);
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
         let (is_behind, was_ready) = (entry.is_behind, std::mem::replace(&mut entry.ready, true));
@@ -176,6 +179,16 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
         drop(state);
         wake_soon(self, |stream| stream.waker.wake());
+    }
+
+    /// Whether one of this stream's partitions has had an append since the last call.
+    pub fn take_appended(&self) -> bool {
+        self.appended.swap(false, Ordering::Relaxed)
+    }
+
+    /// Notes an append on another stream of the same follower.
+    pub fn appended_elsewhere(&self) {
+        self.state.lock().catch_up.appended(0, false);
     }
 
     /// Passes an ack on to its partition. It makes room for old records, and it may bring the

@@ -1,9 +1,22 @@
 //! Spreads the partitions of a leader over `num.replica.fetchers` streams.
 
+use raftsman_metadata::MetadataImage;
+use raftsman_settings::node;
 use raftsman_types::TopicIdPartition;
+
+use crate::ReplicaConfig;
 
 /// 2³² divided by the golden ratio.
 const GOLDEN_STEP: u32 = 0x9e37_79b9;
+
+/// The number of streams to each leader.
+pub(crate) fn stream_count(image: &MetadataImage, config: &ReplicaConfig) -> usize {
+    let dynamic = image.broker_setting(config.broker_id, node::NUM_REPLICA_FETCHERS);
+    dynamic
+        .and_then(|count| usize::try_from(count).ok())
+        .unwrap_or(config.fetchers)
+        .clamp(1, node::REPLICA_FETCHERS_MAX)
+}
 
 /// The index of a partition's stream.
 ///

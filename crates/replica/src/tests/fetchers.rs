@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_types::TopicIdPartition;
+use raftsman_metadata::ConfigResource;
+use raftsman_types::{BrokerId, TopicIdPartition};
 
 use super::cluster::{AT, Cluster, batch};
 use crate::{Acks, AppendOrigin};
@@ -20,8 +21,7 @@ fn commit_to_all(cluster: &Cluster) {
     }
 }
 
-#[test]
-fn partitions_are_spread_evenly_over_streams_that_reconnect_independently() {
+fn with_four_streams() -> Cluster {
     let cluster = Cluster::configured(2, 2, |config| config.fetchers = 4);
     let state = Arc::new(cluster.controller.partition());
     cluster.controller.change(|image| {
@@ -29,11 +29,30 @@ fn partitions_are_spread_evenly_over_streams_that_reconnect_independently() {
         topic.partitions.extend((1..PARTITIONS).map(|index| (index, Arc::clone(&state))));
     });
     commit_to_all(&cluster);
+    cluster
+}
+
+#[test]
+fn partitions_are_spread_evenly_over_streams_that_reconnect_independently() {
+    let cluster = with_four_streams();
     let streams = Vec::from_iter(cluster.manager(2).inner.streams.lock().values().cloned());
     let sizes = Vec::from_iter(streams.iter().map(|stream| stream.connected().len()));
     assert!(sizes.len() == 4 && sizes.iter().all(|size| (9..=11).contains(size)), "{sizes:?}");
     for stream in streams.iter().rev() {
         stream.restart();
         commit_to_all(&cluster);
+    }
+}
+
+#[test]
+fn the_number_of_streams_follows_the_dynamic_setting() {
+    let cluster = with_four_streams();
+    let (all, own) = (ConfigResource::cluster(), ConfigResource::broker(BrokerId(2)));
+    for (resource, value, streams) in [(&all, Some("2"), 2), (&own, Some("100"), 16), (&own, None, 2), (&all, None, 4)]
+    {
+        let settings = value.into_iter().map(|value| ("num.replica.fetchers".into(), value.into())).collect();
+        cluster.controller.change(|image| drop(image.configs.insert(resource.clone(), Arc::new(settings))));
+        commit_to_all(&cluster);
+        assert_eq!(cluster.manager(2).inner.streams.lock().len(), streams);
     }
 }

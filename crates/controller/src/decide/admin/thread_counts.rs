@@ -1,7 +1,7 @@
 //! Checks thread counts that are altered while brokers run. As in Kafka they may only change in
 //! steps, so that a typing error cannot exhaust the system's threads.
 
-use raftsman_metadata::{ConfigResource, MetadataImage, StaticSettings};
+use raftsman_metadata::{ConfigResource, ConfigSource, MetadataImage, StaticSettings};
 use raftsman_settings::{Setting, node};
 use raftsman_types::{BrokerId, ErrorCode};
 
@@ -28,11 +28,20 @@ pub(super) fn check_thread_count(
     let broker = resource.name.parse().map_or(BrokerId::NONE, BrokerId);
     let layers = image.broker_setting_layers(key, broker, file);
     let present = layers.first().and_then(|layer| layer.value.trim().parse().ok()).unwrap_or(1);
-    let problem = value.trim().parse().ok().and_then(|wanted| problem(present, wanted));
+    let is_default = layers.first().is_none_or(|layer| layer.source == ConfigSource::DefaultConfig);
+    let is_free = |wanted: &i64| is_default && (1..=2 * largest_default(key)).contains(wanted);
+    let problem =
+        value.trim().parse().ok().filter(|wanted| !is_free(wanted)).and_then(|wanted| problem(present, wanted));
     problem.map_or(Ok(()), |problem| {
         let message = format!("Dynamic thread count update validation failed for {key}={value}: {problem}");
         Err(refusal(ErrorCode::InvalidRequest, message))
     })
+}
+
+/// The upper bound of a default that follows the broker's cores, which the controller does not know. 0 for other settings.
+fn largest_default(key: &str) -> i64 {
+    let bounds = [(node::NUM_REPLICA_FETCHERS, 8), (node::NUM_NETWORK_THREADS, 16)];
+    bounds.iter().find(|(setting, _)| setting.name() == key).map_or(0, |(_, bound)| *bound)
 }
 
 fn problem(present: i64, wanted: i64) -> Option<String> {
@@ -60,6 +69,8 @@ mod tests {
             checked.map_err(|error| error.message)
         };
         assert!(check(("num.network.threads", "100000")).is_err_and(|message| message.contains("current value 3")));
+        assert!(check(("num.replica.fetchers", "16")).is_ok() && check(("num.replica.fetchers", "17")).is_err());
+        assert!(check(("num.network.threads", "12")).is_ok() && check(("log.cleaner.threads", "3")).is_err());
         assert!(check(("num.network.threads", "6")).is_ok() && check(("num.partitions", "100000")).is_ok());
     }
 }

@@ -1,5 +1,8 @@
 use crate::table::*;
 
+/// Higher values of `num.replica.fetchers` are reduced to this. Each stream has its own connection and buffers.
+pub const REPLICA_FETCHERS_MAX: usize = 16;
+
 settings! {
     OfNode:
     REPLICA_LAG_TIME_MAX_MS: i64 = "replica.lag.time.max.ms", LONG, "30000", AtStart, Live;
@@ -7,7 +10,7 @@ settings! {
     REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS: i64 = "replica.high.watermark.checkpoint.interval.ms",
         LONG, "5000", AtStart, Live;
         "Interval between high watermark checkpoints. At least 50."
-    NUM_REPLICA_FETCHERS: i32 = "num.replica.fetchers", int(1), "1", NotYet, Live;
+    NUM_REPLICA_FETCHERS: i32 = "num.replica.fetchers", int(1), "1", Running, Live;
         "Replication streams from each leader, at most 16. By default there is one for every four CPU cores, from \
          1 to 8."
     NUM_REPLICA_ALTER_LOG_DIRS_THREADS: i32 = "num.replica.alter.log.dirs.threads", INT, none, AtStart, Live;
