@@ -37,6 +37,8 @@ const SCHEMAS: &[(Format, &str)] = &[
     (Json, "{'properties':{<<'p@':{'anyOf':[{'$ref':'#'}],'unevaluatedProperties':false}>>}}"),
     (Json, "{'enum':[<<{'a':[@]}>>]}"),
     (Json, "{'enum':[<<'@'>>]}"),
+    (Json, "{'oneOf':[<<{'const':'c@'}>>]}"),
+    (Json, "{'properties':{<<'p@':{'type':'number','minimum':@}>>}}"),
     (Json, "{'dependencies':{<<'p@':['a']>>}}"),
 ];
 

@@ -93,6 +93,12 @@ pub fn json_memory(text: &[u8]) -> usize {
     Shape::of(text).value_memory()
 }
 
+/// An upper estimate for a value that is kept, with its strings.
+pub(crate) fn held_memory(value: &Value) -> usize {
+    let text = value.to_string();
+    json_memory(text.as_bytes()) + text.len()
+}
+
 /// Whether a JSON value takes so much memory that a server should parse only one at a time.
 pub fn is_large_json(text: &[u8]) -> bool {
     text.len() > SMALL_MEMORY / 256 && json_memory(text) > SMALL_MEMORY
@@ -114,13 +120,13 @@ pub(crate) fn admit_ordered(text: &str) -> Result<Turn, InvalidPayload> {
     admit(Shape::of(text.as_bytes()).ordered_memory() + text.len())
 }
 
-/// Parses a key or value for the validator.
-pub(crate) fn read_value(text: &str) -> Result<(Turn, Value), InvalidPayload> {
+/// Comes before a key or value is parsed as a [`Value`].
+pub(crate) fn admit_value(text: &str) -> Result<Turn, InvalidPayload> {
     let shape = Shape::of(text.as_bytes());
     if shape.depth > MAX_PAYLOAD_DEPTH {
         return Err(unreadable(format!("nested more than {MAX_PAYLOAD_DEPTH} levels deep")));
     }
-    Ok((admit(shape.value_memory() + text.len())?, serde_json::from_str(text).map_err(unreadable)?))
+    admit(shape.value_memory() + text.len())
 }
 
 pub(crate) fn unreadable(why: impl std::fmt::Display) -> InvalidPayload {

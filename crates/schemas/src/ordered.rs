@@ -104,10 +104,15 @@ impl fmt::Display for Quoted<'_> {
 
 /// The text after the last number that was parsed. `serde_json` rounds long numbers and does not
 /// hand out their digits, so they are looked up here.
-struct Numbers<'a>(&'a str);
+pub(crate) struct Numbers<'a>(pub &'a str);
 
-impl Numbers<'_> {
+impl<'a> Numbers<'a> {
     fn take(&mut self) -> Json {
+        Json::Number(self.next_text().to_owned())
+    }
+
+    /// Empty after the last number.
+    pub fn next_text(&mut self) -> &'a str {
         let (mut quoted, mut escaped) = (false, false);
         let start = self.0.bytes().position(|byte| {
             quoted ^= byte == b'"' && !escaped;
@@ -116,7 +121,7 @@ impl Numbers<'_> {
         });
         let from = &self.0[start.unwrap_or(self.0.len())..];
         self.0 = from.trim_start_matches(|c| matches!(c, '0'..='9' | '-' | '+' | '.' | 'e' | 'E'));
-        Json::Number(from[..from.len() - self.0.len()].to_owned())
+        &from[..from.len() - self.0.len()]
     }
 }
 

@@ -107,6 +107,11 @@ impl Schema {
         in_dialect!(self, it => it.memory())
     }
 
+    /// Whether a top-level record, message or object has the field.
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        in_dialect!(self, it => it.has_field(name))
+    }
+
     pub fn record_name(&self, payload: &[u8]) -> Option<String> {
         in_dialect!(self, it => it.record_name(payload))
     }

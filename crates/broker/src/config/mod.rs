@@ -112,6 +112,8 @@ pub struct BrokerConfig {
     pub delete_topic: bool,
     /// Whether `schema.registry.listener` (ours) is set.
     pub serves_schemas: bool,
+    /// The registry accepts no new schemas once the stored ones take this much memory.
+    pub stored_schemas_bytes: usize,
     /// `delegation.token.secret.key`.
     pub token_key: Option<TokenKey>,
     /// Every key of the file as it was given, for DescribeConfigs and for keys that other modules read themselves.
@@ -180,6 +182,7 @@ impl BrokerConfig {
             controlled_shutdown: true,
             delete_topic: true,
             serves_schemas: false,
+            stored_schemas_bytes: usize::MAX,
             token_key: None,
             raw: BTreeMap::new(),
             in_force: BTreeMap::new(),

@@ -39,6 +39,8 @@ pub fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> ones
 
 /// Puts a large schema into the cache, ready to check values. Its user reports any error.
 pub fn prepare(registry: &Registry, version: &Version) -> Option<oneshot::Receiver<Option<Arc<Schema>>>> {
-    let (registry, version) = registry.is_large(version).then(|| (registry.clone(), version.clone()))?;
+    // A producer whose schema is ready must not wait for the large work of others.
+    let is_needed = registry.is_large(version) && !registry.is_prepared(version);
+    let (registry, version) = is_needed.then(|| (registry.clone(), version.clone()))?;
     Some(run(move || registry.parse(&version).inspect(|schema| drop(schema.validate(b""))).ok()))
 }

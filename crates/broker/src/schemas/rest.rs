@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::leader::ChangeError;
 use super::rights::{Rights, needed};
-use super::topic::{locate, new_topic};
+use super::topic::{locate, new_topic, protector};
 use super::{PATIENCE, RETRY, SchemaService, Unavailable};
 
 /// A larger body is not parsed on the caller's thread.
@@ -50,6 +50,11 @@ impl SchemaService {
     /// Answers a request with the caller's rights. The future may be dropped at any point.
     pub async fn serve(&self, caller: &Caller, rest: RestRequest) -> Response {
         self.try_serve(caller, &rest).await.unwrap_or_else(|refusal| refusal)
+    }
+
+    /// Whether `_schemas` belongs to the built-in registry, and not to an external one.
+    pub fn owns_topic(&self) -> bool {
+        protector(TOPIC, &self.0.metadata.load(), &self.0.config).is_some()
     }
 
     async fn try_serve(&self, caller: &Caller, rest: &RestRequest) -> Result<Response, Response> {
@@ -174,5 +179,6 @@ impl SchemaService {
         let (authorizer, image) = (&self.0.config.authorizer, &self.0.metadata.load());
         let rights = Rights { authorizer, image, caller, asked: request.right() };
         decide(registry, request, &|right, subject| rights.allow(right, subject))
+            .within_memory(registry, self.0.config.stored_schemas_bytes)
     }
 }

@@ -77,6 +77,10 @@ impl AvroSchema {
         (text::depth(&json) <= MAX_SCHEMA_DEPTH).then(|| json.to_string())
     }
 
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        matches!(&self.model[self.model.root].kind, Kind::Record(record) if record.positions.contains_key(name))
+    }
+
     pub(crate) fn decode_as(&self, payload: &[u8], notation: Notation) -> Result<String, InvalidPayload> {
         read::decode(&self.model, payload, notation).map_err(|fault| self.invalid(fault))
     }

@@ -76,6 +76,7 @@ impl Writer<'_> {
             && let Json::String(text) | Json::Number(text) = value
             // A time can also be given as the stored integer.
             && !matches!((logical, value), (Logical::Time(_), Json::Number(_)))
+&& !is_raw(logical, &expected.kind, text)
         {
             return self
                 .logical(logical, &expected.kind, text)
@@ -280,6 +281,19 @@ impl Writer<'_> {
                 Err(Fault::new(format!("{} fits no branch of the union [{tags}]", summary(value))))
             }
         }
+    }
+}
+
+/// Whether the text is bytes in Avro's JSON encoding, as scripts send them, and cannot be a typing mistake.
+fn is_raw(logical: Logical, kind: &Kind, text: &str) -> bool {
+    match (logical, kind) {
+        (Logical::Uuid, Kind::Fixed(size)) => {
+            text.chars().count() == *size && text.contains(|c: char| !c.is_ascii_hexdigit() && c != '-')
+        }
+        (_, Kind::Bytes | Kind::Fixed(_)) => {
+            text.contains(|c: char| c == '\u{ff}' || (c.is_control() && !c.is_whitespace()))
+        }
+        _ => false,
     }
 }
 

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use crate::format::{Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema, MAX_PAYLOAD_DEPTH};
-use crate::memory::{admit_ordered, read_value, unreadable};
+use crate::memory::{admit_ordered, unreadable};
 use crate::ordered::Json;
 use model::{GaveUp, Graph, Id, ROOT};
 use validator::{Plan, Validator};
@@ -35,8 +35,15 @@ impl JsonSchema {
     pub fn check(&self, payload: &[u8], checks_formats: bool) -> Result<(), InvalidPayload> {
         let validator = self.validator.get_or_init(|| Validator::new(&Plan::new(&self.graph, ROOT)));
         let validator = validator.as_ref().map_err(validator::unchecked)?;
-        let (_turn, mut value) = read_value(utf8(payload)?)?;
-        validator.validate(&mut value, payload.len(), checks_formats)
+        validator.validate(utf8(payload)?, checks_formats)
+    }
+
+    pub(crate) fn is_compiled(&self) -> bool {
+        self.validator.get().is_some()
+    }
+
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        self.document.get("properties").is_some_and(|properties| properties.get(name).is_some())
     }
 
     /// [`Dialect::problems_reading`], but optional properties may be added and removed in any object.

@@ -111,7 +111,7 @@ impl Not for Types {
 }
 
 /// A keyword that bounds a number, or the length of a string, an array or an object.
-#[derive(PartialEq)]
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Limit {
     pub keyword: &'static str,
     pub types: Types,
@@ -149,7 +149,7 @@ pub(super) static LIMITS: [Limit; 10] = [
     limit!("minProperties", OBJECT, "MIN_PROPERTIES", upper: false, exclusive: false),
 ];
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Bound {
     pub limit: &'static Limit,
     pub value: Decimal,
@@ -167,7 +167,7 @@ impl Bound {
 }
 
 /// The keywords of a schema that have no schemas in them.
-#[derive(Clone, Default, PartialEq)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Assertions {
     pub types: Types,
     /// `enum` and `const`, by [`identity`], each with its type.

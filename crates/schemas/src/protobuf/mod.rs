@@ -48,6 +48,10 @@ impl ProtobufSchema {
         print::file(&self.linked, Style::WithoutExtensions)
     }
 
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        self.linked.file.message_type.iter().flat_map(|message| &message.field).any(|field| field.name() == name)
+    }
+
     /// Like [`Dialect::encode`], for any message of the file. The name may leave out the package.
     pub fn encode_message(&self, name: &str, json: &str) -> Result<Vec<u8>, InvalidPayload> {
         let indexes = self.types.indexes_of(name);

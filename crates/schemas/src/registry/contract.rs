@@ -51,6 +51,11 @@ impl Contract {
         self.metadata["properties"][name].as_str()
     }
 
+    pub fn reserved_fields(&self) -> BTreeSet<&str> {
+        let names = self.property("confluent:reserved").unwrap_or_default().split(',');
+        names.map(str::trim).filter(|name| !name.is_empty()).collect()
+    }
+
     /// Whether a request with this contract means the version `number`, which has `stored`.
     pub fn finds(&self, stored: &Self, number: i32) -> bool {
         let numbered = |contract: &Self| {

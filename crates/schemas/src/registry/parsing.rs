@@ -101,6 +101,14 @@ impl Registry {
         self.cache.get(contents, || parse(Checks::None, format, &content.text, &imports).map(Arc::new))
     }
 
+    /// Whether the cache has the version, ready to check values.
+    pub fn is_prepared(&self, version: &Version) -> bool {
+        let imports = self.imports(&version.subject, &version.content.references).unwrap_or_default();
+        let key = iter::once(version).chain(imports.iter().map(|it| it.1)).map(|it| Arc::as_ptr(&it.content).addr());
+        let entry = self.cache.0.get(&key.collect());
+        entry.is_some_and(|it| !matches!(it.parsed.as_deref(), Ok(Schema::Json(schema)) if !schema.is_compiled()))
+    }
+
     /// [`parse`](Self::parse), if all that the version refers to, directly or not, passes `may_see`.
     pub fn parse_visible(&self, version: &Version, may_see: impl Fn(&Subject) -> bool) -> Parsed {
         let imports = self.imports(&version.subject, &version.content.references)?;

@@ -7,6 +7,10 @@ use imbl::{OrdMap, OrdSet};
 use super::parsing::ParseCache;
 use super::record::{Key, parse_value};
 use super::{Content, Guid, Object, Record, Skipped, Subject, Version, int, object};
+use crate::memory::held_memory;
+
+/// For the index entries of a version, a reference or a setting.
+const ENTRY_MEMORY: usize = 1024;
 
 type Versions = OrdMap<i32, Arc<Version>>;
 
@@ -25,6 +29,10 @@ pub struct Registry {
     ids: OrdMap<Subject, IdCounter>,
     /// Keys that have a value in the log and that a tombstone in our spelling would miss.
     foreign_keys: OrdSet<(Key, Vec<u8>)>,
+    /// How many versions share the content at each address.
+    content_uses: OrdMap<usize, usize>,
+    /// An estimate for the versions, configs and modes.
+    pub(super) memory: usize,
     sequence: Sequence,
     next_offset: i64,
     pub(super) cache: Arc<ParseCache>,
@@ -161,8 +169,8 @@ impl Registry {
                 self.insert(Version::from_record(subject, number, value).ok_or(Skipped::UnreadableValue)?);
             }
             (Key::Schema(subject, number), None) => self.remove(&subject, number),
-            (Key::Config(scope), value) => set(&mut self.configs, scope, value),
-            (Key::Mode(scope), value) => set(&mut self.modes, scope, value),
+            (Key::Config(scope), value) => set(&mut self.configs, &mut self.memory, scope, value),
+            (Key::Mode(scope), value) => set(&mut self.modes, &mut self.memory, scope, value),
             (Key::DeleteSubject(subject), Some(value)) => {
                 // Redpanda names no version.
                 let up_to = if value.contains_key("version") { field(&value, "version")? } else { i32::MAX };
@@ -210,7 +218,23 @@ impl Registry {
         self.index(&removed, false);
     }
 
+    fn count_memory(&mut self, version: &Version, present: bool) {
+        let Content { text, references, contract, .. } = &*version.content;
+        let address = Arc::as_ptr(&version.content).addr();
+        let others = self.content_uses.remove(&address).unwrap_or(0) - usize::from(!present);
+        if present || others > 0 {
+            self.content_uses.insert(address, others + usize::from(present));
+        }
+        let mut memory = ENTRY_MEMORY + version.subject.as_str().len();
+        memory += references.iter().map(|it| ENTRY_MEMORY / 4 + it.name.len() + 2 * it.subject.len()).sum::<usize>();
+        if others == 0 {
+            memory += ENTRY_MEMORY / 2 + text.len() + held_memory(&contract.metadata) + held_memory(&contract.rule_set);
+        }
+        self.memory = if present { self.memory + memory } else { self.memory - memory };
+    }
+
     fn index(&mut self, version: &Arc<Version>, present: bool) {
+        self.count_memory(version, present);
         let Content { digest, guid, references, .. } = &*version.content;
         self.by_id.set(version.id, version, present);
         self.by_hash.set(*digest, version, present);
@@ -315,9 +339,14 @@ impl Registry {
     }
 }
 
-fn set(settings: &mut OrdMap<Subject, Arc<Object>>, scope: Subject, value: Option<Object>) {
-    match value {
+fn set(settings: &mut OrdMap<Subject, Arc<Object>>, memory: &mut usize, scope: Subject, value: Option<Object>) {
+    let fixed = ENTRY_MEMORY + scope.as_str().len();
+    // Rounding lets a full registry still change a level or a mode.
+    let memory_of = |it: &Object| fixed + it.values().map(held_memory).sum::<usize>().next_multiple_of(ENTRY_MEMORY);
+    *memory += value.as_ref().map_or(0, memory_of);
+    let replaced = match value {
         Some(value) => settings.insert(scope, Arc::new(value)),
         None => settings.remove(&scope),
     };
+    *memory -= replaced.as_deref().map_or(0, memory_of);
 }

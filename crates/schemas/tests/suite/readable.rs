@@ -70,6 +70,9 @@ fn typed_values_are_stored_exactly_or_rejected() {
     let with_default = format!("{{'type':'record','name':'R','fields':[{{'name':'a','type':{MONEY},'default':'1'}}]}}");
     for (schema, typed, outcome) in [
         (MONEY, "'12.50'", Ok("12.50")),
+        (&optional, r"{'bytes':'\u0004â'}", Ok("12.50")),
+        (FIXED, "'ÿÿû'", Ok("-0.05")),
+        (MONEY, r"'£1\n'", Err("such as 12.50")),
         (MONEY, "1.25000e1", Ok("12.50")),
         (MONEY, "'-.5'", Ok("-0.50")),
         (&optional, "{'bytes':'12.5'}", Ok("12.50")),

@@ -92,6 +92,7 @@ pub(crate) fn broker_config(
         controlled_shutdown: settings.flag(node::CONTROLLED_SHUTDOWN_ENABLE),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
         serves_schemas: config.registry.is_some(),
+        stored_schemas_bytes: Machine::detect().memory_bytes / 8,
         token_key: token_key(settings),
         raw: settings.given(),
         loggers: logging::loggers(),

@@ -68,7 +68,7 @@ impl Comparison<'_> {
         }
         if !self.validators.contains_key(&reader) {
             let plan = Plan::new(self.graphs[reader.side], reader.id);
-            self.budget.spend(plan.links())?;
+            self.budget.spend(plan.links)?;
             let memory = plan.memory().filter(|memory| memory / Budget::BYTES_PER_STEP < self.budget.0 / 2);
             self.budget.spend_bytes(memory.unwrap_or(0))?;
             self.validators.insert(reader, memory.and_then(|_| Validator::new(&plan).ok()));

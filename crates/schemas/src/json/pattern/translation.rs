@@ -25,7 +25,7 @@ const ANY_CHARACTER: &str = r"[\x00-\x{10FFFF}]";
 const NO_CHARACTER: &str = r"[^\x00-\x{10FFFF}]";
 const SURROGATES: std::ops::Range<u32> = 0xD800..0xE000;
 
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Spelling {
     /// For `fancy-regex`.
     pub backtracks: bool,
@@ -34,7 +34,7 @@ pub(super) struct Spelling {
     pub captures: bool,
 }
 
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Size {
     /// How many characters and classes there are when repetitions are written out.
     pub positions: usize,

@@ -69,7 +69,7 @@ fn reason(kind: &Kind, value: &Value) -> String {
     let (found, measure) = match value {
         Value::Null => ("null", String::new()),
         Value::Bool(_) => ("boolean", String::new()),
-        Value::Number(number) => (if number.is_f64() { "number" } else { "integer" }, number.to_string()),
+        Value::Number(number) => (if number.is_f64() { "number" } else { "integer" }, String::new()),
         Value::String(text) => ("string", text.chars().count().to_string()),
         Value::Array(items) => ("array", items.len().to_string()),
         Value::Object(members) => ("object", members.len().to_string()),
@@ -81,17 +81,12 @@ fn reason(kind: &Kind, value: &Value) -> String {
             let allowed = allowed.iter().filter_map(|it| Types::named(&it.to_string()));
             format!("must be {}, not {found}", allowed.fold(Types::NONE, |all, one| all | one).describe())
         }
-        Kind::Maximum { limit }
-        | Kind::Minimum { limit }
-        | Kind::ExclusiveMaximum { limit }
-        | Kind::ExclusiveMinimum { limit } => format!("breaks {keyword} {limit} with {measure}"),
         Kind::MaxLength { limit }
         | Kind::MinLength { limit }
         | Kind::MaxItems { limit }
         | Kind::MinItems { limit }
         | Kind::MaxProperties { limit }
         | Kind::MinProperties { limit } => format!("breaks {keyword} {limit} with {measure}"),
-        Kind::MultipleOf { multiple_of } => format!("is not a multiple of {multiple_of}"),
         Kind::Format { format } => format!("does not have the format {format}"),
         Kind::Custom { message, .. } => message.clone(),
         Kind::FalseSchema | Kind::AdditionalProperties { .. } | Kind::UnevaluatedProperties { .. } => {

@@ -1,16 +1,19 @@
-//! A custom keyword that limits a validation's steps and stack, and that matches patterns.
+//! A custom keyword that limits a validation's steps and stack, and that checks patterns and numbers.
 //!
 //! Each subschema stands behind `"if": Check::Budget`. Once a limit is reached, these conditions
 //! are false, so the validation ends quickly. Its result is then discarded.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jsonschema::{Keyword, ValidationError, ValidationOptions};
 use serde_json::Value;
 
+use super::numbers::ExactNumbers;
 use crate::json::clip;
-use crate::json::model::{Budget, GaveUp};
+use crate::json::decimal::Decimal;
+use crate::json::model::{Bound, Budget, GaveUp, Types};
 use crate::json::pattern::Pattern;
 
 /// Its value is an index into a list of [`Check`]s.
@@ -18,7 +21,7 @@ pub(super) const CHECK: &str = "check";
 
 const MAX_STACK_BYTES: usize = 1 << 20;
 const TOO_DEEP: &str = "it leads through too many nested schemas";
-/// The crate may remember each result of a subschema that has several uses.
+/// The crate may remember the result of a subschema that has several uses for each array and object.
 const MAX_REMEMBERED: usize = 900_000;
 
 thread_local! {
@@ -33,13 +36,14 @@ pub(super) struct Meter {
     /// Whether a value has met a keyword such as `format`.
     pub met_unchecked: bool,
     checks_formats: bool,
+    numbers: ExactNumbers,
     stack_start: usize,
     remembered: usize,
 }
 
 impl Meter {
-    pub fn new(budget: Budget, checks_formats: bool) -> Self {
-        Self { budget, checks_formats, stack_start: stack_position(), ..Self::default() }
+    pub fn new(budget: Budget, numbers: ExactNumbers, checks_formats: bool) -> Self {
+        Self { budget, checks_formats, numbers, stack_start: stack_position(), ..Self::default() }
     }
 
     pub fn run<T>(self, validate: impl FnOnce() -> T) -> (T, Self) {
@@ -75,9 +79,40 @@ pub(super) fn spend(steps: usize) -> bool {
 #[derive(Clone)]
 pub(super) enum Check {
     Budget(Cost),
-    Pattern(Arc<Pattern>),
+    Scalar(Scalar),
+    /// Holds if the value is in a list, which the crate would search item by item.
+    Listed(Arc<BTreeMap<String, Types>>),
     /// Holds if formats are checked.
     Formats,
+}
+
+#[derive(Clone)]
+pub(super) struct Scalar {
+    pub pattern: Option<Arc<Pattern>>,
+    /// Those of numbers.
+    pub bounds: Vec<Bound>,
+    pub factor: Option<Decimal>,
+}
+
+impl Scalar {
+    fn violation(&self, value: &Value, meter: &mut Meter) -> Result<Option<String>, GaveUp> {
+        Ok(match (value, &self.pattern) {
+            (Value::String(text), Some(pattern)) if !pattern.matches(text, &mut meter.budget)? => {
+                Some(format!("does not match the pattern {}", clip(pattern.text())))
+            }
+            (Value::Number(number), _) => {
+                let number = meter.numbers.get(number);
+                match self.bounds.iter().find(|bound| !bound.admits(number)) {
+                    Some(bound) => Some(format!("breaks {} {} with {number}", bound.limit.keyword, bound.value)),
+                    None => self
+                        .factor
+                        .filter(|it| !number.is_multiple_of(*it))
+                        .map(|it| format!("is not a multiple of {it}")),
+                }
+            }
+            _ => None,
+        })
+    }
 }
 
 /// What applying one subschema costs, without the subschemas below it.
@@ -94,7 +129,7 @@ pub(super) struct Cost {
 impl Cost {
     fn charge(&self, value: &Value, meter: &mut Meter) -> Result<(), GaveUp> {
         meter.budget.spend(self.steps + steps_to_read(value, self.is_deep))?;
-        meter.remembered += usize::from(self.is_shared);
+        meter.remembered += usize::from(self.is_shared && (value.is_array() || value.is_object()));
         if meter.remembered > MAX_REMEMBERED {
             return Err(GaveUp(format!("it follows more than {MAX_REMEMBERED} references")));
         }
@@ -118,11 +153,16 @@ fn steps_to_read(value: &Value, is_deep: bool) -> usize {
 
 impl<'i> Keyword<'i> for Check {
     fn is_valid(&self, value: &'i Value) -> bool {
-        match (self, value) {
-            (Self::Budget(cost), _) => metered(|meter| cost.charge(value, meter).map(|()| true)),
-            (Self::Pattern(pattern), Value::String(text)) => metered(|meter| pattern.matches(text, &mut meter.budget)),
-            (Self::Pattern(_), _) => true,
-            (Self::Formats, _) => metered(|meter| {
+        match self {
+            Self::Budget(cost) => metered(|meter| cost.charge(value, meter).map(|()| true)),
+            Self::Scalar(scalar) => metered(|meter| Ok(scalar.violation(value, meter)?.is_none())),
+            Self::Listed(values) => metered(|meter| {
+                meter.budget.spend(1 + steps_to_read(value, true))?;
+                let mut identity = String::new();
+                meter.numbers.write_identity(value, &mut identity);
+                Ok(values.contains_key(&identity))
+            }),
+            Self::Formats => metered(|meter| {
                 meter.met_unchecked = true;
                 Ok(meter.checks_formats)
             }),
@@ -131,12 +171,13 @@ impl<'i> Keyword<'i> for Check {
 
     /// The other checks are conditions, which have no errors.
     fn validate(&self, value: &'i Value) -> Result<(), ValidationError<'i>> {
-        match self {
-            Self::Pattern(pattern) if !self.is_valid(value) => {
-                Err(ValidationError::custom(format!("does not match the pattern {}", clip(pattern.text()))))
-            }
-            _ => Ok(()),
-        }
+        let Self::Scalar(scalar) = self else { return Ok(()) };
+        let mut violation = None;
+        metered(|meter| {
+            violation = scalar.violation(value, meter)?;
+            Ok(true)
+        });
+        violation.map_or(Ok(()), |why| Err(ValidationError::custom(why)))
     }
 }
 

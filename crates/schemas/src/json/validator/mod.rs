@@ -3,10 +3,11 @@
 //! The crate does not get a schema's own text. `plan` writes the graph as one document of draft
 //! 2020-12 without external references, so validation and the compatibility check agree on drafts,
 //! imports and patterns. The crate has no limits on time or stack; the keywords of `meter` add
-//! them. `failure` words the errors.
+//! them. `numbers` keeps long numbers exact, and `failure` words the errors.
 
 mod failure;
 mod meter;
+mod numbers;
 mod plan;
 
 use jsonschema::{Draft, PatternOptions, PatternSyntax};
@@ -14,12 +15,13 @@ use serde_json::{Map, Value};
 
 use self::failure::Failure;
 use self::meter::Meter;
+use self::numbers::ExactNumbers;
 pub(super) use self::plan::Plan;
 use super::clip;
 use super::model::{Budget, GaveUp, Id};
 use super::pattern::{DFA_BYTES, MAX_PATTERN_MEMORY};
 use crate::format::InvalidPayload;
-use crate::memory::{Turn, read_value};
+use crate::memory::{Turn, admit_value, unreadable};
 
 const STEPS_OF_ANY_PAYLOAD: usize = 500_000;
 const STEPS_PER_BYTE: usize = 16;
@@ -53,9 +55,10 @@ impl Validator {
         Ok(Self { compiled: compiled.map_err(|error| GaveUp(clip(&error.to_string())))?, root: plan.root })
     }
 
-    /// `bytes` is the length of the value's text.
-    pub fn validate(&self, value: &mut Value, bytes: usize, checks_formats: bool) -> Result<(), InvalidPayload> {
-        let new_meter = || Meter::new(Budget(STEPS_OF_ANY_PAYLOAD + STEPS_PER_BYTE * bytes), checks_formats);
+    pub fn validate(&self, json: &str, checks_formats: bool) -> Result<(), InvalidPayload> {
+        let (_turn, numbers, mut value) = read(json)?;
+        let (value, steps) = (&mut value, STEPS_OF_ANY_PAYLOAD + STEPS_PER_BYTE * json.len());
+        let new_meter = || Meter::new(Budget(steps), numbers.clone(), checks_formats);
         let (is_valid, meter) = new_meter().run(|| self.is_valid(value));
         if let Some(gave_up) = &meter.gave_up {
             return Err(unchecked(gave_up));
@@ -70,8 +73,10 @@ impl Validator {
 
     /// Whether the value is valid also for a client that checks keywords such as `format`.
     pub fn certainly_accepts(&self, json: &str, budget: &mut Budget) -> bool {
-        let (Ok(()), Ok((_turn, mut value))) = (budget.spend_bytes(json.len()), read_value(json)) else { return false };
-        let (is_valid, meter) = Meter::new(std::mem::take(budget), false).run(|| self.is_valid(&mut value));
+        let (Ok(()), Ok((_turn, numbers, mut value))) = (budget.spend_bytes(json.len()), read(json)) else {
+            return false;
+        };
+        let (is_valid, meter) = Meter::new(std::mem::take(budget), numbers, false).run(|| self.is_valid(&mut value));
         *budget = meter.budget;
         is_valid && meter.gave_up.is_none() && !meter.met_unchecked
     }
@@ -99,6 +104,12 @@ impl Validator {
             None => outer,
         })
     }
+}
+
+fn read(json: &str) -> Result<(Turn, ExactNumbers, Value), InvalidPayload> {
+    let turn = admit_value(json)?;
+    let (numbers, json) = ExactNumbers::extract(json).map_err(|why| unchecked(&why))?;
+    Ok((turn, numbers, serde_json::from_str(&json).map_err(unreadable)?))
 }
 
 /// Lends the value to `check` as `{"ID": value}`.

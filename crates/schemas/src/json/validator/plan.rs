@@ -4,13 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use super::meter::{CHECK, Check, Cost};
+use super::meter::{CHECK, Check, Cost, Scalar};
+use super::numbers::needs_placeholders;
 use crate::json::decimal::Decimal;
 use crate::json::model::{ANY, Assertions, Budget, GaveUp, Graph, Id, NEVER, Node, Types};
 use crate::memory::json_memory;
 
 /// For the document and the compiled validator together.
 pub(super) const MAX_MEMORY: usize = 96 << 20;
+/// The same with the graph, which stays in memory beside them.
+const MAX_MEMORY_WITH_GRAPH: usize = 112 << 20;
+const MEMORY_PER_NODE: usize = 1 << 10;
+const MAX_SEARCHED_VALUES: usize = 16;
+const MAX_TRIVIAL_CONSTANT_BYTES: usize = 64;
 const MEMORY_PER_DEFINITION: usize = 5 << 10;
 const MEMORY_PER_LINK: usize = 1600;
 const MEMORY_PER_NAME: usize = 200;
@@ -23,33 +29,58 @@ pub(super) const BRANCHES: &str = "default";
 pub(in crate::json) struct Plan<'a> {
     graph: &'a Graph,
     pub(super) root: Id,
-    /// The subschemas that the root reaches, each with the number of links to it.
+    /// For each subschema that the root reaches, the equal one that is compiled in its place.
+    compiled_as: BTreeMap<Id, Id>,
+    /// The subschemas that are compiled, each with the number of links to it.
     uses: BTreeMap<Id, usize>,
+    /// Includes those of the subschemas that are not compiled.
+    pub links: usize,
+}
+
+/// The subschemas that the root reaches if each link is followed to `target(id)`, and the number of links to each.
+fn count_uses(graph: &Graph, root: Id, target: &dyn Fn(Id) -> Id) -> BTreeMap<Id, usize> {
+    let (mut uses, mut pending) = (BTreeMap::new(), vec![root]);
+    while let Some(id) = pending.pop().map(target) {
+        if *uses.entry(id).and_modify(|count| *count += 1).or_insert(1) == 1 {
+            pending.extend(graph[id].links().iter().map(|link| link.2));
+        }
+    }
+    uses
 }
 
 impl<'a> Plan<'a> {
+    /// Generated schemas repeat a few kinds of fields thousands of times, so equal subschemas are compiled once.
     pub fn new(graph: &'a Graph, root: Id) -> Self {
-        let (mut uses, mut pending) = (BTreeMap::new(), vec![root]);
-        while let Some(id) = pending.pop() {
-            let id = graph[id].alias_of.unwrap_or(id);
-            if *uses.entry(id).and_modify(|count| *count += 1).or_insert(1) == 1 {
-                pending.extend(graph[id].links().iter().map(|link| link.2));
+        let reached = count_uses(graph, root, &|id| graph[id].alias_of.unwrap_or(id));
+        let mut plan =
+            Self { graph, root, compiled_as: BTreeMap::new(), uses: BTreeMap::new(), links: reached.values().sum() };
+        let mut distinct = BTreeMap::new();
+        // A subschema has a lower id than those written inside it.
+        for id in reached.into_keys().rev().filter(|id| *id > NEVER) {
+            let mut links = graph[id].links();
+            for link in &mut links {
+                link.2 = plan.target(link.2);
             }
+            plan.compiled_as.insert(id, *distinct.entry((links, &graph[id].asserts)).or_insert(id));
         }
-        Self { graph, root, uses }
+        plan.uses = count_uses(graph, root, &|id| plan.target(id));
+        plan
     }
 
-    pub fn links(&self) -> usize {
-        self.uses.values().sum()
+    fn target(&self, id: Id) -> Id {
+        let id = self.graph[id].alias_of.unwrap_or(id);
+        self.compiled_as.get(&id).copied().unwrap_or(id)
     }
 
     /// An upper estimate, or `None` above [`MAX_MEMORY`].
     pub fn memory(&self) -> Option<usize> {
-        let (mut memory, mut patterns) = (MEMORY_PER_DEFINITION + MEMORY_PER_LINK * self.links(), BTreeMap::new());
+        let links: usize = self.uses.values().sum();
+        let (mut memory, mut patterns) = (MEMORY_PER_DEFINITION + MEMORY_PER_LINK * links, BTreeMap::new());
         for node in self.uses.keys().map(|id| &self.graph[*id]).filter(|node| !is_trivial(node)) {
             let asserts = &node.asserts;
             let parts = [node.any_of.len(), node.one_of.len(), asserts.unchecked.len(), node.contains.as_slice().len()];
-            memory += MEMORY_PER_DEFINITION * (1 + parts.iter().filter(|length| **length > 0).count());
+            memory += MEMORY_PER_DEFINITION
+                * (1 + usize::from(is_looked_up(asserts)) + parts.iter().filter(|length| **length > 0).count());
             memory += MEMORY_PER_LINK * (node.any_of.len() + node.one_of.len() + asserts.dependent_required.len());
             memory += MEMORY_PER_NAME * required_names(asserts) + 8 * node.size;
             for (text, _) in asserts.values.iter().flatten() {
@@ -60,7 +91,8 @@ impl<'a> Plan<'a> {
             }
             patterns.extend(node.pattern_properties.iter().map(|(pattern, _)| (pattern.text(), pattern.memory())));
         }
-        Some(patterns.into_values().fold(memory, usize::saturating_add)).filter(|memory| *memory <= MAX_MEMORY)
+        let limit = MAX_MEMORY.min(MAX_MEMORY_WITH_GRAPH.saturating_sub(MEMORY_PER_NODE * self.graph.len()));
+        Some(patterns.into_values().fold(memory, usize::saturating_add)).filter(|memory| *memory <= limit)
     }
 
     /// For an `unevaluated` keyword, the crate may compile all that applies to the same value again.
@@ -75,7 +107,7 @@ impl<'a> Plan<'a> {
     }
 
     pub(super) fn write(&self) -> Result<(Value, Vec<Check>), GaveUp> {
-        let mut writer = Writer { graph: self.graph, checks: Vec::new() };
+        let mut writer = Writer { plan: self, checks: Vec::new() };
         let (mut definitions, mut entries) = (Map::new(), vec![self.root]);
         for (id, uses) in self.uses.iter().filter(|(id, _)| !is_trivial(&self.graph[**id])) {
             let node = &self.graph[*id];
@@ -100,7 +132,29 @@ impl<'a> Plan<'a> {
 fn is_trivial(node: &Node) -> bool {
     let Assertions { values, pattern, unique_items, bounds, .. } = &node.asserts;
     let counts_characters = bounds.iter().any(|bound| bound.limit.types == Types::STRING);
-    node.size == 0 && values.is_none() && pattern.is_none() && !unique_items && !counts_characters
+    let is_plain = match constant(&node.asserts) {
+        // The size of a listed value is its text and 8.
+        Some(text) => node.size == text.len() + 8,
+        None => node.size == 0 && values.is_none(),
+    };
+    is_plain && pattern.is_none() && !unique_items && !counts_characters
+}
+
+/// The JSON of the only allowed value, if that is a short string without escapes.
+fn constant(asserts: &Assertions) -> Option<&str> {
+    let (text, types) = asserts.values.as_ref().filter(|values| values.len() == 1)?.first_key_value()?;
+    (*types == Types::STRING && text.len() <= MAX_TRIVIAL_CONSTANT_BYTES && !text.contains('\\')).then_some(text)
+}
+
+/// The crate hashes a list of strings, and searches any other list.
+fn searched_values(asserts: &Assertions) -> Option<&BTreeMap<String, Types>> {
+    asserts.values.as_ref().filter(|values| values.values().any(|types| *types != Types::STRING))
+}
+
+/// Whether [`Check::Listed`] replaces the crate's `enum`.
+fn is_looked_up(asserts: &Assertions) -> bool {
+    searched_values(asserts)
+        .is_some_and(|values| values.len() > MAX_SEARCHED_VALUES || values.keys().any(|text| needs_placeholders(text)))
 }
 
 fn has_unevaluated(node: &Node) -> bool {
@@ -112,9 +166,8 @@ fn required_names(asserts: &Assertions) -> usize {
 }
 
 fn cost(node: &Node, uses: usize) -> Cost {
-    // The crate hashes a list of strings, and searches any other list.
-    let searched = node.asserts.values.iter().filter(|values| values.values().any(|types| *types != Types::STRING));
-    let compared: usize = searched.flatten().map(|(text, _)| text.len()).sum();
+    let searched = searched_values(&node.asserts).filter(|_| !is_looked_up(&node.asserts));
+    let compared: usize = searched.into_iter().flatten().map(|(text, _)| text.len()).sum();
     Cost {
         steps: 1
             + node.links_in_place().len()
@@ -128,7 +181,7 @@ fn cost(node: &Node, uses: usize) -> Cost {
 }
 
 struct Writer<'a> {
-    graph: &'a Graph,
+    plan: &'a Plan<'a>,
     checks: Vec<Check>,
 }
 
@@ -138,29 +191,34 @@ impl Writer<'_> {
         self.checks.len() - 1
     }
 
-    fn link(&self, id: Id) -> Value {
-        match self.graph[id].alias_of.unwrap_or(id) {
+    fn link(&mut self, id: Id) -> Value {
+        let graph = self.plan.graph;
+        match self.plan.target(id) {
             ANY => true.into(),
             NEVER => false.into(),
-            id if is_trivial(&self.graph[id]) => types_and_bounds(&self.graph[id].asserts),
+            id if is_trivial(&graph[id]) => self.scalar_keywords(&graph[id].asserts),
             id => json!({"$ref": format!("#/$defs/{id}")}),
         }
     }
 
-    fn list(&self, ids: &[Id]) -> Value {
+    fn list(&mut self, ids: &[Id]) -> Value {
         ids.iter().map(|id| self.link(*id)).collect()
     }
 
     fn keywords(&mut self, node: &Node) -> Result<Value, GaveUp> {
         let asserts = &node.asserts;
         let read = |text: &String| text.parse::<Value>().map_err(|error| GaveUp(error.to_string()));
-        let mut schema = types_and_bounds(asserts);
+        let mut schema = self.scalar_keywords(asserts);
         let mut all_of: Vec<_> = node.conjuncts().map(|id| self.link(id)).collect();
-        if let Some(values) = &asserts.values {
-            schema["enum"] = values.keys().map(read).collect::<Result<_, _>>()?;
-        }
-        if let Some(pattern) = &asserts.pattern {
-            schema[CHECK] = self.add(Check::Pattern(pattern.clone())).into();
+        match &asserts.values {
+            Some(values) if is_looked_up(asserts) => {
+                let check = self.add(Check::Listed(values.clone().into()));
+                all_of.push(json!({"if": {CHECK: check}, "else": {"enum": []}}));
+            }
+            Some(values) if constant(asserts).is_none() => {
+                schema["enum"] = values.keys().map(read).collect::<Result<_, _>>()?
+            }
+            _ => {}
         }
         if !asserts.unchecked.is_empty() {
             let format = asserts.unchecked.get("format").filter(|text| text.starts_with('"')).map(read).transpose()?;
@@ -198,7 +256,7 @@ impl Writer<'_> {
         Ok(schema)
     }
 
-    fn add_properties(&self, node: &Node, schema: &mut Value) -> Result<(), GaveUp> {
+    fn add_properties(&mut self, node: &Node, schema: &mut Value) -> Result<(), GaveUp> {
         if node.additional_properties.is_some() {
             // Without `properties`, the crate's error does not name the additional property.
             schema["properties"] = json!({});
@@ -226,7 +284,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    fn add_items(&self, node: &Node, schema: &mut Value, all_of: &mut Vec<Value>) {
+    fn add_items(&mut self, node: &Node, schema: &mut Value, all_of: &mut Vec<Value>) {
         let Assertions { unique_items, min_contains, max_contains, .. } = node.asserts;
         if unique_items {
             schema["uniqueItems"] = true.into();
@@ -246,29 +304,29 @@ impl Writer<'_> {
             json!({"if": {"not": contains}, "then": contains})
         });
     }
-}
 
-fn types_and_bounds(asserts: &Assertions) -> Value {
-    let mut schema = json!({});
-    match asserts.types.names()[..] {
-        _ if asserts.types == Types::ALL => {}
-        [only] => schema["type"] = only.into(),
-        ref several => schema["type"] = several.into(),
+    fn scalar_keywords(&mut self, asserts: &Assertions) -> Value {
+        let mut schema = json!({});
+        match asserts.types.names()[..] {
+            _ if asserts.types == Types::ALL => {}
+            [only] => schema["type"] = only.into(),
+            ref several => schema["type"] = several.into(),
+        }
+        if let Some(text) = constant(asserts) {
+            schema["const"] = text.trim_matches('"').into();
+        }
+        let mut scalar = Scalar { pattern: asserts.pattern.clone(), bounds: Vec::new(), factor: asserts.multiple_of };
+        for bound in &asserts.bounds {
+            match bound.limit.types {
+                Types::NUMBER => scalar.bounds.push(*bound),
+                _ => schema[bound.limit.keyword] = count(bound.value).into(),
+            }
+        }
+        if scalar.pattern.is_some() || scalar.factor.is_some() || !scalar.bounds.is_empty() {
+            schema[CHECK] = self.add(Check::Scalar(scalar)).into();
+        }
+        schema
     }
-    for bound in &asserts.bounds {
-        let is_count = bound.limit.types != Types::NUMBER;
-        schema[bound.limit.keyword] = if is_count { count(bound.value).into() } else { number(bound.value) };
-    }
-    // Every number is a multiple of a factor that is too small for an `f64`.
-    if let Some(factor) = asserts.multiple_of.map(number).filter(|factor| *factor != 0.0) {
-        schema["multipleOf"] = factor;
-    }
-    schema
-}
-
-/// The schema's text was parsed as JSON, so the number is within the range of an `f64`.
-fn number(value: Decimal) -> Value {
-    value.to_string().parse().unwrap_or_default()
 }
 
 fn count(value: Decimal) -> u64 {

@@ -16,8 +16,10 @@ const MAX_NAME_BYTES: usize = 1024;
 const MAX_BODY_MEMORY: usize = 4 << 20;
 
 /// The fields of a config beside its level and its alias.
-pub(super) const INHERITED_SETTINGS: [&str; 8] = [
+pub(super) const INHERITED_SETTINGS: [&str; 10] = [
     "normalize",
+    "validateFields",
+    "validateRules",
     "validateNewSchemas",
     "compatibilityPolicy",
     "compatibilityGroup",
@@ -38,6 +40,9 @@ pub(super) struct Submission {
     pub id: Option<i32>,
     pub number: Option<i32>,
     pub normalize: bool,
+    /// Whether a registration asks to skip the compatibility check.
+    pub force: bool,
+    pub propagates_tags: bool,
 }
 
 fn fields(body: &[u8]) -> Result<Object, Refusal> {
@@ -95,9 +100,10 @@ pub(super) fn check_name(subject: &Subject) -> Result<(), Refusal> {
     Err(Refusal::InvalidSubject(reason))
 }
 
-pub(super) fn submission(body: &[u8], normalize: bool) -> Result<Box<Submission>, Refusal> {
+pub(super) fn submission(body: &[u8], normalize: bool, force: bool) -> Result<Box<Submission>, Refusal> {
     let mut fields = fields(body)?;
-    reject_unsupported(&fields, &["schemaTagsToAdd", "schemaTagsToRemove", "propagateSchemaTags"])?;
+    reject_unsupported(&fields, &["schemaTagsToAdd", "schemaTagsToRemove"])?;
+    let propagates_tags = fields.get("propagateSchemaTags").is_some_and(|it| *it != false);
     let format = match take_text(&mut fields, "schemaType")?.filter(|name| !name.is_empty()) {
         None => Format::Avro,
         Some(name) => Format::from_name(&name).ok_or_else(|| wrong_type("schemaType", "AVRO, PROTOBUF or JSON"))?,
@@ -119,13 +125,13 @@ pub(super) fn submission(body: &[u8], normalize: bool) -> Result<Box<Submission>
         number.transpose().map(|number| number.filter(|&number| number > 0))
     };
     let (id, number) = (positive("id")?, positive("version")?);
-    Ok(Box::new(Submission { format, text, references, contract, id, number, normalize }))
+    Ok(Box::new(Submission { format, text, references, contract, id, number, normalize, force, propagates_tags }))
 }
 
 /// The fields of a config that a request changes. An empty string removes one, and becomes null.
 pub(super) fn config(body: &[u8]) -> Result<Object, Refusal> {
     let mut fields = fields(body)?;
-    reject_unsupported(&fields, &["validateFields", "validateRules", "aliasForDeks"])?;
+    reject_unsupported(&fields, &["aliasForDeks"])?;
     let mut changes = Object::new();
     if let Some(level) = fields.get("compatibility").or(fields.get("compatibilityLevel")) {
         let level = level.as_str().and_then(Level::from_name).ok_or(Refusal::InvalidLevel)?;

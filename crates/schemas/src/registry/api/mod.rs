@@ -39,6 +39,28 @@ pub struct Decision {
     pub response: Response,
 }
 
+impl Decision {
+    /// Rejects a change that would enlarge a registry that already takes `limit` bytes of memory.
+    pub fn within_memory(self, registry: &Registry, limit: usize) -> Self {
+        if registry.memory < limit {
+            return self;
+        }
+        let mut after = registry.clone();
+        for record in &self.records {
+            after.replay(after.next_offset(), &record.key, record.value.as_deref());
+        }
+        if after.memory <= registry.memory {
+            return self;
+        }
+        let full = Refusal::NotPermitted(format!(
+            "The registry is full: its schemas and settings have reached this broker's limit of {} MiB. Delete unused \
+             subjects permanently, or give the brokers more memory",
+            limit >> 20
+        ));
+        Self { records: Vec::new(), response: full.into() }
+    }
+}
+
 /// Answers a request that only reads.
 pub fn answer(registry: &Registry, request: &Request, allowed: Allowed<'_>) -> Response {
     if request.writes() {

@@ -67,7 +67,7 @@ impl<'a> Call<'a> {
             }
             Some(id) if importing => self.imported(id, submission.number, candidate.sent)?,
             Some(_) => return Err(self.not_permitted("is not in IMPORT mode, so the registry chooses the id")),
-            None => self.next_version(submission.number, candidate)?,
+            None => self.next_version(submission, candidate)?,
         };
         let context = subject.context();
         if !subject.in_default_context() && !registry.contexts.contains(&context) {
@@ -82,13 +82,13 @@ impl<'a> Call<'a> {
         if self.extended { self.show_version(version, view) } else { ok(json!({"id": version.id})) }
     }
 
-    fn next_version(&self, asked: Option<i32>, candidate: Candidate) -> Result<Version, Refusal> {
+    fn next_version(&self, submission: &Submission, candidate: Candidate) -> Result<Version, Refusal> {
         let Self { registry, subject, .. } = self;
         if registry.mode(subject) == Mode::Import {
             return Err(self.not_permitted("is in IMPORT mode, so a schema must come with its id"));
         }
         let number = self.next_number()?;
-        if let Some(asked) = asked.filter(|&asked| asked != number) {
+        if let Some(asked) = submission.number.filter(|&asked| asked != number) {
             return Err(Refusal::InvalidSchema(format!("it is to be version {asked}, but the next one is {number}")));
         }
         for reference in &candidate.complete.references {
@@ -97,7 +97,17 @@ impl<'a> Call<'a> {
             }
         }
         candidate.complete.contract.check().map_err(Refusal::InvalidSchema)?;
-        let messages = self.violations(&candidate, self.comparable(&candidate))?;
+        if submission.propagates_tags && registry.latest(subject).is_some_and(|it| may_have_tags(&it.content)) {
+            return Err(Refusal::BadBody(
+                "This registry cannot copy tags. Put them into the schema, and remove propagateSchemaTags".into(),
+            ));
+        }
+        // Forcing is as powerful as setting the level to NONE.
+        let is_forced = submission.force && (self.allowed)(Right::ChangeSettings, Some(subject.as_str()));
+        let messages = self.violations(&candidate, self.comparable(&candidate).filter(|_| !is_forced))?;
+        if submission.force && !is_forced && !messages.is_empty() {
+            return Err(Refusal::Denied(Right::ChangeSettings, subject.clone()));
+        }
         if !messages.is_empty() {
             let level = registry.level(subject).name();
             return Err(Refusal::Incompatible(subject.clone(), format!("{level} forbids {}", messages.join("; "))));
@@ -311,6 +321,13 @@ impl<'a> Call<'a> {
         if let Some(flaw) = &candidate.flaw {
             return Err(Refusal::InvalidSchema(format!("{flaw}. To accept it, set validateNewSchemas to false")));
         }
+        let mut earlier = earlier.peekable();
+        if self.registry.setting(&self.subject, "validateFields").is_some_and(|it| *it == true) {
+            let messages = reservation_violations(candidate, earlier.peek().copied());
+            if !messages.is_empty() {
+                return Ok(messages);
+            }
+        }
         let level = self.registry.level(&self.subject);
         let is_lenient = self.registry.setting(&self.subject, "compatibilityPolicy").is_some_and(|it| it == "LENIENT");
         let mut bytes = 0;
@@ -338,6 +355,22 @@ impl<'a> Call<'a> {
         }
         Ok(Vec::new())
     }
+}
+
+/// A schema must not have the fields that its metadata reserves, and must keep the reservations of the previous version.
+fn reservation_violations(candidate: &Candidate, previous: Option<&Version>) -> Vec<String> {
+    let reserved = candidate.complete.contract.reserved_fields();
+    let earlier = previous.map(|it| it.content.contract.reserved_fields()).unwrap_or_default();
+    let used = reserved.iter().filter(|name| candidate.schema.has_field(name));
+    (used.map(|name| format!("the field {name}, which is listed in confluent:reserved")))
+        .chain(earlier.difference(&reserved).map(|name| format!("removing {name} from confluent:reserved")))
+        .take(MAX_MESSAGES)
+        .collect()
+}
+
+/// Protobuf has its tags in options such as `(confluent.field_meta)`.
+fn may_have_tags(Content { text, .. }: &Content) -> bool {
+    text.contains("confluent:tags") || (text.contains("_meta)") && text.contains("tags"))
 }
 
 fn identity(schema: &Schema) -> String {

@@ -113,7 +113,7 @@ impl Router<'_> {
     }
 
     fn submission(&self) -> Result<Box<body::Submission>, Refusal> {
-        body::submission(self.body, self.query.flag("normalize"))
+        body::submission(self.body, self.query.flag("normalize"), self.query.flag("force"))
     }
 
     fn by_id(&self, path: &[&str]) -> Result<Read, Refusal> {
@@ -145,7 +145,6 @@ impl Router<'_> {
         let change = |change| Ok(Operation::Change(change));
         Ok(Operation::Read(match (self.method, path) {
             ("POST", ["versions"]) => {
-                query.reject_unsupported(&["force"])?;
                 return change(Change::Register(self.submission()?, view));
             }
             ("DELETE", []) => return change(Change::DeleteSubject { permanent }),

@@ -106,3 +106,45 @@ fn encoding_checks_the_value() {
     assert_eq!(parsed.encode("{ \"a\": 1 }").unwrap(), b"{\"a\":1}");
     assert_eq!(parsed.encode("{\"a\":null}").unwrap_err().0, "the field a must be integer, not null");
 }
+
+#[test]
+fn numbers_beyond_64_bits_are_exact() {
+    for (text, valid, invalid) in [
+        ("{'exclusiveMaximum':1e16}", "9999999999999999.99", "10000000000000000.00"),
+        ("{'minimum':-1e20}", "-100000000000000000000", "-100000000000000000001"),
+        ("{'exclusiveMinimum':0,'maximum':1e-320}", "1e-400", "2e-320"),
+        ("{'multipleOf':1000}", "123456789012345678901234000", "123456789012345678901234001"),
+        ("{'type':'integer'}", "1e30", "9999999999999999.99"),
+        ("{'const':9007199254740993}", "9007199254740993.0", "9007199254740992.0"),
+        ("{'const':{'b':[1e30,'1e30'],'a':1}}", "{'a':1.0,'b':[10e29,'1e30']}", "{'a':1,'b':[1e31,'1e30']}"),
+        ("{'uniqueItems':true}", "[100000000000000000001,1e20]", "[100000000000000000000,1e20]"),
+        ("{}", "1e30", "01e30"),
+    ] {
+        assert_eq!(complaint(&schema(text), valid), "", "{text}");
+        assert_ne!(complaint(&schema(text), invalid), "", "{text}");
+    }
+}
+
+#[test]
+fn nested_repetitions_and_long_texts_are_matched() {
+    let (words, sentence) =
+        (r"^(\\w{1,30} ?){1,20}$", "'The quick brown fox jumps over the lazy dog again and again.'");
+    for (text, valid) in [
+        (format!("{{'not':{{'pattern':'{words}'}}}}"), sentence.to_owned()),
+        (format!("{{'patternProperties':{{'{words}':false}}}}"), format!("{{{sentence}:1}}")),
+        ("{'pattern':'[^@]{1,500}@x'}".to_owned(), format!("'{}@x'", "a".repeat(1500))),
+        (r"{'pattern':'^\\p{L}{1,20}'}".to_owned(), format!("'{}'", "a".repeat(300_000))),
+    ] {
+        assert_eq!(complaint(&schema(&text), &valid), "", "{text}");
+    }
+}
+
+#[test]
+fn long_lists_of_values_and_fields_are_checked() {
+    let list = |item: &str| Vec::from_iter((0..6000).map(|n| item.replace('@', &n.to_string()))).join(",");
+    let codes = schema(&format!("{{'items':{{'enum':[null,{}]}}}}", list("'code @'")));
+    assert_eq!(complaint(&codes, &format!("[{}]", list("'code @'"))), "");
+    assert_eq!(complaint(&codes, "[null,'code']"), "the field [1] is none of the values that enum or const allows");
+    let fields = schema(&format!("{{'properties':{{{}}}}}", list("'p@':{'oneOf':[{'type':'null'},{'maxLength':1}]}")));
+    assert_eq!(complaint(&fields, "{'p1':'a','p2':'ab'}"), "the field p2 breaks maxLength 1 with 2");
+}

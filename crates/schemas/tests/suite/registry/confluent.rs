@@ -1,8 +1,9 @@
 //! What Confluent's registry finds and accepts, and its options.
 
+use raftsman_schemas::registry::{Right, Subject, decide};
 use serde_json::{Value, json};
 
-use super::rig::Rig;
+use super::rig::{Rig, request};
 
 /// A schema as a JSON string. The tests write it with single quotes.
 fn text(schema: &str) -> Value {
@@ -103,11 +104,12 @@ fn an_option_is_applied_or_rejected() {
         GET /subjects/:.c:o/versions?deleted=true&deletedAsNegative=true => [-1]
         GET /subjects/:.c:r/versions/1/referencedby?deleted=true => [2]
         PUT /config {"validateFields":false}
-        PUT /config {"compatibility":"FULL","validateFields":true} =! 422 validateFields
-        PUT /config {"compatibility":"FULL","validateRules":true} =! 422 validateRules
+        PUT /config {"validateRules":true}
+        GET /config => {"compatibilityLevel":"BACKWARD","validateFields":false,"validateRules":true}
         PUT /config {"compatibility":"FULL","compatibilityPolicy":"LOGICAL"} =! 422 STRICT or LENIENT
         POST /subjects/s/versions {"schema":$A,"schemaTagsToAdd":[{}]} =! 422 schemaTagsToAdd
-        POST /subjects/s/versions?force=true $A =! 400 force
+        POST /subjects/s/versions {"schema":"{\"type\":\"int\",\"confluent:tags\":[]}","propagateSchemaTags":true}
+        POST /subjects/s/versions {"schema":$LONG,"propagateSchemaTags":true} =! 422 cannot copy tags
         GET /schemas?ruleType=ENCRYPT =! 400 ruleType
         GET /schemas/ids/1?findTags=PII =! 400 findTags
         GET /schemas/ids/1?format=other =! 400 resolved
@@ -122,4 +124,62 @@ fn an_option_is_applied_or_rejected() {
 #[test]
 fn a_body_may_begin_with_a_byte_order_mark() {
     Rig::after("POST /subjects/s/versions \u{feff}{\"schema\":$A}\nPUT /mode \u{feff}{\"mode\":\"READONLY\"}");
+}
+
+#[test]
+fn forcing_an_incompatible_version_needs_the_right_to_change_the_level() {
+    let mut rig = Rig::after("POST /subjects/s/versions $A\nPOST /subjects/s/versions?force=true $INT");
+    rig.allowed = |right, _| right != Right::ChangeSettings;
+    rig.run("POST /subjects/s/versions?force=true $LONG");
+    assert_eq!(rig.send("POST /subjects/s/versions?force=true $TEXT").status, 403);
+}
+
+#[test]
+fn reserved_fields_stay_unused_and_reserved() {
+    Rig::after(
+        r#"
+        PUT /config {"validateFields":true,"compatibility":"NONE"}
+        POST /subjects/s/versions {"schema":$A,"metadata":{"properties":{"confluent:reserved":"c, b"}}}
+        POST /subjects/s/versions $B =! 409 the field b
+        POST /subjects/s/versions {"schemaType":"JSON","schema":"{\"properties\":{\"c\":{}}}"} =! 409 the field c
+        POST /subjects/s/versions {"schemaType":"PROTOBUF","schema":"message M {optional M c=1;}"} =! 409 the field c
+        POST /subjects/s/versions {"schema":$B,"metadata":{"properties":{"confluent:reserved":"c"}}} =! 409 removing b
+        PUT /config/s {"validateFields":false}
+        POST /subjects/s/versions $B
+        "#,
+    );
+}
+
+#[test]
+fn a_full_registry_rejects_only_what_enlarges_it() {
+    let status = |rig: &Rig, line| {
+        decide(&rig.registry, &request(line).unwrap(), &rig.allowed).within_memory(&rig.registry, 1).response.status
+    };
+    let mut rig = Rig::after(
+        "POST /subjects/s/versions $A\nPOST /subjects/t/versions $A\nPUT /config/s {\"compatibility\":\"NONE\"}",
+    );
+    for (line, expected) in [
+        ("POST /subjects/s/versions $B", 422),
+        (r#"PUT /config/t {"compatibility":"NONE"}"#, 422),
+        (r#"PUT /config/s {"compatibility":"FULL_TRANSITIVE"}"#, 200),
+        ("POST /subjects/s/versions $A", 200),
+        ("DELETE /subjects/t/versions/1", 200),
+        ("DELETE /subjects/t", 200),
+    ] {
+        assert_eq!([status(&rig, line), status(&rig.compacted(), line)], [expected; 2], "{line}");
+    }
+    for subject in ["s", "t"] {
+        rig.run(&format!("DELETE /subjects/{subject}\nDELETE /subjects/{subject}?permanent=true"));
+    }
+    assert_eq!(status(&rig, "POST /subjects/s/versions $B"), 200);
+}
+
+#[test]
+fn a_json_schema_is_prepared_once_it_is_compiled() {
+    let Rig { registry, .. } = Rig::after(r#"POST /subjects/s/versions {"schemaType":"JSON","schema":"{}"}"#);
+    let version = registry.latest(&Subject::new("s")).unwrap();
+    let schema = registry.parse(version).unwrap();
+    assert!(!registry.is_prepared(version));
+    schema.validate(b"1").unwrap();
+    assert!(registry.is_prepared(version));
 }
