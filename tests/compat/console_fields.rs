@@ -121,5 +121,12 @@ fn a_browser_finds_exports_and_resends_one_of_100_000_change_records() {
     resend(browser, "retries", None);
     resend(browser, "retries", Some(("612.50", "\"12.5\"")));
     assert_eq!(client("read"), "612.50\n12.50\n");
+
+    show(browser, "/schemas/shop.orders-value", &["BACKWARD"]);
+    browser.click("Change compatibility");
+    browser.fill("Level", "FULL");
+    browser.click("Save");
+    browser.wait_for("FULL · A new version");
+    assert_eq!(registry.ask(1, "GET", "/config/shop.orders-value", "").1["compatibilityLevel"], "FULL");
     assert_eq!(browser.complaints, Vec::<String>::new());
 }

@@ -252,3 +252,39 @@ fn the_largest_values_fit() {
         node.read(&format!("raw-{format}"), format, 422, "memory");
     }
 }
+
+#[test]
+#[ignore = "long: fills the registry"]
+fn a_registry_that_is_full_rejects_new_schemas() {
+    let node = Node::start();
+    let body = filled("{'schema':'[]','metadata':{'tags':{<<'@':['a'],>>'V':['a']}}}", 140_000);
+    let register = |number: i32| {
+        let line = format!("POST /subjects/{number}/versions");
+        send(node.registry.address(1), &line, &body.replace('V', &number.to_string()))
+    };
+    let refusal = (0..200).map(register).find(|response| response.status != 200).unwrap();
+    assert!(refusal.body.contains("limit of 64 MiB"), "{}", refusal.body);
+    assert_eq!(register(0).status, 200);
+}
+
+#[test]
+#[ignore = "long: reads with the most consumer instances"]
+fn all_consumer_instances_can_read_at_once() {
+    let node = Node::start();
+    let records = filled(&format!("{{'records':[<<{{'value':'{}'}},>>]}}", "a".repeat(4000)), 4 * MIB);
+    expect(node.proxy, "POST /topics/t binary", &records, 200, "offsets");
+    let instances = Vec::from_iter((0..256).map(|group| {
+        let settings = r#"{"name":"i","auto.offset.reset":"earliest"}"#;
+        expect(node.proxy, &format!("POST /consumers/{group}"), settings, 200, "");
+        let (instance, partitions) =
+            (format!("/consumers/{group}/instances/i"), r#"{"partitions":[{"topic":"t","partition":0}]}"#);
+        expect(node.proxy, &format!("POST {instance}/assignments"), partitions, 204, "");
+        instance
+    }));
+    std::thread::scope(|scope| {
+        for instance in instances {
+            let read = move || send(node.proxy, &format!("GET {instance}/records?timeout=5000"), "").body;
+            scope.spawn(move || wait_until("the first records", 5 * PATIENCE, || read().contains(r#""offset":0,"#)));
+        }
+    });
+}

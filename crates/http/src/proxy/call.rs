@@ -178,7 +178,7 @@ pub(super) async fn next_chunk(chunks: &mut BodyDataStream, deadline: Instant) -
 }
 
 /// A name as a part of a URL's path.
-pub(super) fn escape(name: &str) -> String {
+pub(crate) fn escape(name: &str) -> String {
     form_urlencoded::byte_serialize(name.as_bytes()).collect::<String>().replace('+', "%20")
 }
 

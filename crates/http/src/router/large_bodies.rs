@@ -7,6 +7,7 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::Response;
+use futures::StreamExt;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -21,8 +22,12 @@ pub(super) async fn run(request: Request, next: Next) -> Result<Response, Failur
     if request.body().size_hint().upper().is_some_and(|bytes| bytes <= SMALL_BYTES) {
         return Ok(next.run(request).await);
     }
-    let busy = |_| Failure::new(StatusCode::SERVICE_UNAVAILABLE, "this node is busy with large requests: try again");
-    let _turn = timeout(TIMEOUT, TURN.acquire()).await.map_err(busy)?;
+    let Ok(_turn) = timeout(TIMEOUT, TURN.acquire()).await else {
+        // The body is discarded, so that the client gets the error instead of a reset connection.
+        let mut chunks = request.into_body().into_data_stream();
+        let _ = timeout(TIMEOUT, async { while let Some(Ok(_)) = chunks.next().await {} }).await;
+        return Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, "this node is busy with large requests: try again"));
+    };
     let late = |_| Failure::new(StatusCode::GATEWAY_TIMEOUT, "the request timed out: check whether it took effect");
     timeout(TIMEOUT, next.run(request)).await.map_err(late)
 }

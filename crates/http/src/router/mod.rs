@@ -79,6 +79,7 @@ fn data_routes() -> Table {
         ("/record-part", get(records::part), Needs::Topic(Read, "topic")),
         ("/schemas", get(schemas::subjects), Needs::User),
         ("/schema", get(schemas::subject), Needs::User),
+        ("/schema-settings", post(admin::subjects::configure), Needs::User),
         ("/groups", get(groups::groups), Needs::User),
         ("/group", get(groups::group), Needs::Group(Describe, "name")),
         ("/create-topic", post(admin::topics::create), Needs::NewTopic("name")),

@@ -38,6 +38,7 @@ const WALK: &[(&str, &str, u16)] = &[
     ("/record-part?topic=NAME&partition=0&offset=0&part=value", "", 403),
     ("/schemas?find=NAME", "", 200),
     ("/schema?subject=hidden-NAME", "", 403),
+    ("/schema-settings?subject=hidden-NAME", "{}", 403),
     // The list comes from brokers, and those of this test do not answer.
     ("/groups?topic=NAME", "", 502),
     ("/group?name=NAME", "", 403),

@@ -5,6 +5,7 @@
 pub(crate) mod acls;
 pub(crate) mod groups;
 pub(crate) mod quotas;
+pub(crate) mod subjects;
 pub(crate) mod topics;
 pub(crate) mod users;
 

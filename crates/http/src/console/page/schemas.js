@@ -2,10 +2,12 @@
 
 import { diff } from './diff.js';
 import { copy, h } from './dom.js';
+import { action, openForm, select as selectField } from './form.js';
 import { number, plural } from './format.js';
 import { follow } from './loading.js';
 import { coloured, indented, isJson } from './payload.js';
 import { empty, link, loading, searchField, sentence, stale, table, trouble } from './pieces.js';
+import { ask } from './server.js';
 
 /**
  * @typedef {{ subject: string, version: number, id: number, format: string | null, isDeleted: boolean }} Summary
@@ -25,6 +27,7 @@ import { empty, link, loading, searchField, sentence, stale, table, trouble } fr
 
 /** @type {Record<string, string>} */
 const FORMATS = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' };
+const LEVELS = [...['BACKWARD', 'FORWARD', 'FULL'].flatMap(level => [level, `${level}_TRANSITIVE`]), 'NONE'];
 // Unchanged lines that are shown before and after a change.
 const CONTEXT = 8;
 
@@ -101,7 +104,7 @@ export function subject(page, name) {
         h('p.crumb', {}, h('a', { href: '#/schemas' }, 'Schemas')),
         h('h1.mono', {}, name),
         h('p', {}, `${formatOf(shown)} · ${plural(versionCount, 'version')}`)),
-      toolbar(state, choose),
+      toolbar(page, state, choose),
       facts(state),
       other ? h('section.schema', {},
         h('h2', {}, `From version ${other.version} to ${shown.version}`), readings?.map(verdict), changes(runs))
@@ -112,10 +115,11 @@ export function subject(page, name) {
 }
 
 /**
+ * @param {Page} page
  * @param {Subject} state
  * @param {(changes: object, isStep?: boolean) => void} choose
  */
-function toolbar({ versions, shown, other }, choose) {
+function toolbar(page, { versions, shown, other, compatibility }, choose) {
   /** @type {(name: string, label: string, chosen: Details | null, first?: Element) => Element} */
   const select = (name, label, chosen, first) => {
     // Of very many versions only the newest are listed.
@@ -129,8 +133,22 @@ function toolbar({ versions, shown, other }, choose) {
   return h('div.toolbar', {},
     select('version', 'Version', shown),
     versions.length > 1 && select('compare', 'Compare with', other, h('option', { value: '' }, 'Compare with…')),
-    h('button.quiet', { type: 'button', onclick: () => copy(shown.text, 'Schema copied') }, 'Copy'));
+    h('button.quiet', { type: 'button', onclick: () => copy(shown.text, 'Schema copied') }, 'Copy'),
+    action('Change compatibility', () => changeLevel(page, shown.subject, compatibility), 'quiet'));
 }
+
+/** @type {(page: Page, subject: string, compatibility: string) => void} */
+const changeLevel = (page, subject, compatibility) => openForm(page, {
+  title: 'Change the compatibility of',
+  about: subject,
+  verb: 'Save',
+  initial: { compatibility },
+  fields: values => [
+    selectField(values, 'compatibility', 'Level', Object.fromEntries(LEVELS.map(level => [level, level]))),
+    h('p.soft', {}, explain(values.compatibility)),
+  ],
+  submit: body => ask('schema-settings', { subject }, { body }).then(() => 'Compatibility level changed'),
+});
 
 /** @param {string} level */
 function explain(level) {

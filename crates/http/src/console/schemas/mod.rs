@@ -45,6 +45,10 @@ pub(crate) trait Source: Send + Sync {
     fn may_read(&self, caller: &Caller, subject: &Subject) -> bool;
     /// The same source, for another thread.
     fn boxed(&self) -> Box<dyn Source>;
+    /// `None` if the schemas belong to an external registry.
+    fn writer(&self) -> Option<&SchemaService> {
+        None
+    }
 }
 
 impl Source for SchemaService {
@@ -62,6 +66,10 @@ impl Source for SchemaService {
 
     fn boxed(&self) -> Box<dyn Source> {
         Box::new(self.clone())
+    }
+
+    fn writer(&self) -> Option<&SchemaService> {
+        self.owns_topic().then_some(self)
     }
 }
 
@@ -96,7 +104,7 @@ impl<'a> Schemas<'a> {
     }
 
     /// The right comes first, so that a refused user does not learn whether the subject exists.
-    async fn fresh_for(self, subject: &Subject) -> Result<Arc<Registry>, Failure> {
+    pub async fn fresh_for(self, subject: &Subject) -> Result<Arc<Registry>, Failure> {
         if !self.may_read(subject) {
             let message = format!("{} may not read the subject {:?}", self.caller.principal, subject.as_str());
             return Err(Failure::new(StatusCode::FORBIDDEN, message));
@@ -158,8 +166,8 @@ impl<'a> Schemas<'a> {
         header: Option<Vec<u8>>,
         text: String,
     ) -> Result<Vec<u8>, Failure> {
-        let is_large = is_large_json(text.as_bytes());
         let registry = self.fresh().await?;
+        let is_large = is_large_json(text.as_bytes()) || registry.is_large(&usable.version);
         let work = move |schemas: Schemas<'_>| {
             let version = &usable.version;
             let schema = &*schemas.parse(&registry, version).map_err(Failure::bad_request)?;
@@ -271,7 +279,7 @@ fn newest<'a>(registry: &'a Registry, subject: &Subject) -> Option<&'a Version> 
     registry.latest(subject).or_else(|| registry.versions(subject).next_back())
 }
 
-fn no_subject(subject: &Subject) -> Failure {
+pub(super) fn no_subject(subject: &Subject) -> Failure {
     Failure::not_found(format!("there is no subject {:?}", subject.as_str()))
 }
 

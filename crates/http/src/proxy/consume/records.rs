@@ -2,6 +2,7 @@
 //! response are fetched again. So an instance holds at most one unread response from each broker.
 
 use std::convert::Infallible;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use axum::body::Body;
@@ -15,7 +16,8 @@ use raftsman_metadata::{Operation, Resource};
 use raftsman_schemas::registry::wire::Part;
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::instances::Instance;
 use super::positions::Receipt;
@@ -37,6 +39,14 @@ const TURN: Duration = Duration::from_millis(200);
 const LINGER: Duration = Duration::from_millis(20);
 const CHUNK_BYTES: usize = 16 << 10;
 
+/// A read takes about six times its data in memory, so only this many fetch a full answer at once.
+const FULL_READS: usize = 8;
+/// After an answer of this size, more records are likely to be waiting.
+const BACKLOG_BYTES: usize = 256 << 10;
+static BACKLOG_READS: Semaphore = Semaphore::const_new(FULL_READS);
+/// Each read in progress holds a clone.
+static READS: LazyLock<Arc<()>> = LazyLock::new(Arc::default);
+
 pub(crate) async fn records(call: Call, _: Body) -> Answer {
     let instance = Instance::find(&call)?;
     let format = instance.format;
@@ -53,7 +63,7 @@ pub(crate) async fn records(call: Call, _: Body) -> Answer {
     let deadline = Instant::now() + timeout.clamp(LINGER, TIMEOUT_MAX);
     let room = number("max_bytes")?.filter(|bytes| *bytes > 0).map_or(DATA_BYTES_MAX, |it| it.min(DATA_BYTES_MAX));
     let new_page = || Page { call: &call, format, json: String::new(), count: 0, room: room as usize };
-    let mut is_first_turn = true;
+    let (reads, mut is_first_turn) = (Arc::clone(&READS), true);
     while Instant::now() < deadline
         && let Some(mut session) = instance.lock_until(deadline).await?
     {
@@ -70,8 +80,17 @@ pub(crate) async fn records(call: Call, _: Body) -> Answer {
             sleep(LINGER).await;
             continue;
         }
-        let mut page = new_page();
-        let filled = page.fill(&mut session, deadline.min(Instant::now() + TURN)).await;
+        let (mut page, end_of_turn) = (new_page(), || deadline.min(Instant::now() + TURN));
+        // A read at the end of its partitions mostly waits, so it takes no permit and asks for less.
+        let _permit = if session.has_backlog {
+            let Ok(permit) = timeout_at(end_of_turn(), BACKLOG_READS.acquire()).await else { continue };
+            permit.ok()
+        } else {
+            page.room = page.room.min(FULL_READS * DATA_BYTES_MAX as usize / Arc::strong_count(&reads));
+            None
+        };
+        let filled = page.fill(&mut session, end_of_turn()).await;
+        session.has_backlog = page.room == 0 || page.json.len() >= BACKLOG_BYTES;
         if session.follow_topics() {
             continue;
         }

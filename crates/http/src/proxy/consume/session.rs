@@ -41,6 +41,8 @@ pub(super) struct Session {
     topic_ids: BTreeMap<Arc<str>, Option<TopicId>>,
     pub positions: Positions,
     pub answered_at: Instant,
+    /// Whether the next read is likely to find records at once.
+    pub has_backlog: bool,
     pub fetcher: Fetcher,
     /// What went wrong between requests. The next read reports it.
     pub failure: Option<Failure>,
@@ -58,6 +60,7 @@ impl Session {
             positions: Positions::default(),
             answered_at: Instant::now(),
             fetcher: Fetcher::new(client.clone(), options),
+            has_backlog: true,
             failure: None,
             client,
             metadata,
@@ -171,6 +174,7 @@ impl Session {
     /// Asks for the ends of logs now, so that records that are written before the first read count.
     async fn locate(&mut self) -> Result<(), Failure> {
         let until = Instant::now() + LOCATE_TIMEOUT;
+        self.has_backlog = true;
         self.rewind();
         while self.fetcher.positions().len() < self.fetcher.partitions().count() && Instant::now() < until {
             self.fetch(until, 1).await?;

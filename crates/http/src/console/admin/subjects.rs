@@ -1,0 +1,45 @@
+//! Changes a subject's compatibility level. The registry authorizes the change.
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::StatusCode;
+use raftsman_broker::schemas::RestRequest;
+use raftsman_schemas::registry::Subject;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::parse;
+use crate::console::Shared;
+use crate::console::answer::{Answer, Failure, Json};
+use crate::console::query::Query;
+use crate::console::schemas::{Schemas, no_subject};
+use crate::console::user::ConsoleUser;
+use crate::proxy::call::escape;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Change {
+    compatibility: String,
+}
+
+pub(crate) async fn configure(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> Answer {
+    let (schemas, subject) = (Schemas::of(&console, &user), Subject::new(query.need("subject")?));
+    if schemas.fresh_for(&subject).await?.versions(&subject).next().is_none() {
+        return Err(no_subject(&subject));
+    }
+    let Change { compatibility } = parse(body).await?;
+    let external = "no broker has schema.registry.listener: change the level in the registry that owns the schemas";
+    let service = schemas.source.writer().ok_or_else(|| Failure::new(StatusCode::CONFLICT, external))?;
+    let request = RestRequest {
+        method: "PUT".to_owned(),
+        path: format!("/config/{}", escape(subject.as_str())),
+        body: json!({ "compatibility": compatibility }).to_string().into(),
+        ..RestRequest::default()
+    };
+    let response = service.serve(&user.caller, request).await;
+    let answer: Value = serde_json::from_str(&response.body).unwrap_or_default();
+    match StatusCode::from_u16(response.status).unwrap_or(StatusCode::BAD_GATEWAY) {
+        StatusCode::OK => Ok(Json(answer)),
+        status => Err(Failure::new(status, answer["message"].as_str().unwrap_or(&response.body))),
+    }
+}
