@@ -217,12 +217,13 @@ impl Sessions {
         let streams = &mut self.streams;
         self.by_broker.retain(|id, session| {
             let present = image.broker(*id).filter(|broker| reference_of(broker) == session.reference);
-            let is_due = now >= session.last_heard + timeout;
+            let (deadline, expiry) = session.expiry(timeout);
+            let is_due = now >= deadline;
             match present.map(|broker| broker.state) {
                 Some(BrokerState::Unfenced | BrokerState::ControlledShutdown) => {
                     if is_due && !session.has_expired {
                         session.has_expired = true;
-                        effects.push(SessionEffect::Expire(session.reference, Expiry::Silent(timeout)));
+                        effects.push(SessionEffect::Expire(session.reference, expiry));
                     }
                     true
                 }
@@ -249,7 +250,7 @@ impl Sessions {
     /// controller would look like the silence of all brokers.
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         let sessions = self.by_broker.values().filter(|session| !session.has_expired);
-        let sessions = sessions.map(|session| session.last_heard + self.timeout);
+        let sessions = sessions.map(|session| session.expiry(self.timeout).0);
         let due = sessions.chain(self.probes.values().map(|probe| probe.started + PROBE_GIVEN_UP)).min()?;
         Some(due.min(self.pauses.last_look() + self.timeout / 4))
     }
@@ -430,6 +431,14 @@ impl Session {
             has_logged_refusal: false,
             wants_shutdown: false,
             leads_nothing_at: None,
+        }
+    }
+
+    /// When and why the session expires. A lost host refuses probes without closing its stream.
+    fn expiry(&self, timeout: Duration) -> (MonotonicTime, Expiry) {
+        match self.refused_at.is_some_and(|at| at > self.last_heard) {
+            true => (self.last_heard + timeout.min(3 * HEARTBEAT_INTERVAL), Expiry::Refused),
+            false => (self.last_heard + timeout, Expiry::Silent(timeout)),
         }
     }
 

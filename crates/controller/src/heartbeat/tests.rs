@@ -217,6 +217,27 @@ fn a_peers_report_only_starts_a_probe() {
 }
 
 #[test]
+fn a_refused_probe_with_an_open_stream_fences_unless_a_heartbeat_follows() {
+    for is_running in [false, true] {
+        let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
+        bench.probed(1, ProbeId(0), ProbeResult::Answered);
+        bench.hear(100, 7, reference(1, 10));
+        let report = SessionEvent::PeerReport { unreachable: BrokerId(1) };
+        let probe = only_probe(&bench.step(150, report.clone()));
+        assert_eq!(bench.probed(151, probe, ProbeResult::Refused), []);
+        if is_running {
+            bench.hear(200, 7, reference(1, 10));
+            let probe = only_probe(&bench.step(250, report));
+            assert_eq!(bench.probed(251, probe, ProbeResult::Refused), []);
+            assert_eq!(bench.tick(1199), [], "a wrong advertised port does not shorten the session");
+        } else {
+            assert_eq!(bench.tick(399), []);
+            assert_eq!(bench.tick(400), [SessionEffect::Expire(reference(1, 10), Expiry::Refused)]);
+        }
+    }
+}
+
+#[test]
 fn a_stopped_process_is_noticed_by_its_silence_and_may_come_back() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     bench.probed(1, ProbeId(0), ProbeResult::Answered);

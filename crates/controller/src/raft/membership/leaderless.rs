@@ -104,8 +104,8 @@ fn sentence(own: RaftId, voters: &BTreeMap<RaftId, QuorumNode>, found: &[Descrip
     }
     Some(format!(
         "there is no active controller: {} of {} voters are not a majority; {}. Start the missing voters with their \
-         metadata logs; restore a lost log from a backup. Until then the metadata cannot change and leaders on this \
-         node serve no clients",
+         metadata logs; restore a lost log from a backup. Until then the metadata cannot change, and no partition \
+         leader can be elected",
         present,
         voters.len(),
         missing.join(", ")
