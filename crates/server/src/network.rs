@@ -22,8 +22,8 @@ const QUEUED_MAX_BYTES_MIN: usize = 64 << 20;
 /// The lowest number of segment files to keep open, even if the process may open only a few files.
 const OPEN_LOG_FILES_MIN: usize = 16;
 
-/// With a lower limit of open files, even a single node runs out of controller connections.
-const OPEN_FILES_MIN: usize = 100;
+/// With a lower limit of open files, a combined node has too few controller connections for its own broker.
+const OPEN_FILES_MIN: usize = 72;
 /// With a lower limit of open files, a node warns at startup.
 const OPEN_FILES_LOW: usize = 1024;
 
@@ -42,10 +42,11 @@ impl Machine {
         let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
         let group = read("/sys/fs/cgroup/memory.max").trim().parse().unwrap_or(u64::MAX);
         let total = kib_of(&read("/proc/meminfo"), "MemTotal:").map_or(u64::MAX, |kib| kib.saturating_mul(1024));
+        let data = getrlimit(Resource::Data).current.unwrap_or(u64::MAX);
         Machine {
             cores: std::thread::available_parallelism().map_or(1, usize::from),
             open_files: usize::try_from(open_files).unwrap_or(usize::MAX),
-            memory_bytes: usize::try_from(total.min(group)).unwrap_or(usize::MAX),
+            memory_bytes: usize::try_from(total.min(group).min(data)).unwrap_or(usize::MAX),
         }
     }
 }
@@ -66,10 +67,10 @@ pub(crate) fn raise_open_files() {
 }
 
 /// Warns of a low limit of open files, and rejects a limit with which the node cannot work.
-pub(crate) fn check_open_files() -> Result<(), ConfigError> {
+pub(crate) fn check_open_files(is_combined: bool) -> Result<(), ConfigError> {
     let limit = Machine::detect().open_files;
     let remedy = format!("raise it to at least {OPEN_FILES_LOW} (ulimit -n, or LimitNOFILE with systemd)");
-    if limit < OPEN_FILES_MIN {
+    if is_combined && limit < OPEN_FILES_MIN {
         return Err(ConfigError::Contradiction(format!(
             "the limit of {limit} open files is too low to start: {remedy}"
         )));
@@ -116,13 +117,17 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
     })
 }
 
-/// The number of replication streams from each leader. Each stream has its own connection and buffers.
+/// The number of replication streams from each leader, unless a dynamic setting overrides it.
 ///
 /// # Errors
 /// The setting is out of range.
 pub(crate) fn replica_fetchers(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
     let given: usize = settings.number(node::NUM_REPLICA_FETCHERS)?;
-    Ok(if settings.is_given(node::NUM_REPLICA_FETCHERS) { given.min(16) } else { (machine.cores / 4).clamp(1, 8) })
+    Ok(if settings.is_given(node::NUM_REPLICA_FETCHERS) {
+        given.min(node::REPLICA_FETCHERS_MAX)
+    } else {
+        (machine.cores / 4).clamp(1, 8)
+    })
 }
 
 /// The limit of connections: at most half of the files that may be open, because logs and others

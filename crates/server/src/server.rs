@@ -63,7 +63,7 @@ impl Server {
     /// After an error nothing is left running.
     pub fn start(mut config: ServerConfig, bound: Option<Vec<BoundListener>>) -> Result<ServerHandle, StartError> {
         raise_open_files();
-        check_open_files()?;
+        check_open_files(config.roles.broker && config.roles.controller)?;
         let remote = remote_config(&config)?;
         // Before the ports, so that a Kafka that still runs is named as the cause.
         let from_kafka = FromKafka::find(&config)?;
@@ -159,7 +159,8 @@ fn start_controller(
     };
     let listener = sockets.remove(at).listener;
     let is_secondary = |socket: &mut BoundListener| config.listeners.controllers().any(|it| *it.name == *socket.name);
-    let secondary = sockets.extract_if(.., is_secondary).collect();
+    let secondary =
+        sockets.extract_if(.., is_secondary).filter(|it| security.listeners.contains_key(&*it.name)).collect();
     let controller = controller_config(config, security, directories)?;
     let clients = kafka_clients::start(
         config,

@@ -117,8 +117,9 @@ pub fn parse_level(text: &str) -> Result<String, String> {
     let is_module = |word: &str| word.starts_with("raftsman") || word == "openraft" || VERBOSE.contains(&word);
     let words = text.split(',').map(str::trim).filter(|word| !word.is_empty());
     let words: Vec<&str> = words.map(|word| log4j::filter(word).unwrap_or(word)).collect();
-    let is_valid =
-        |word: &str| word.contains(['=', ':', '[', ']']) || is_module(word) || word.parse::<LevelFilter>().is_ok();
+    // Beside a valid default level, any other word names a module.
+    let has_level = words.iter().any(|word| word.parse::<LevelFilter>().is_ok());
+    let is_valid = |word: &str| has_level || word.contains(['=', ':', '[', ']']) || is_module(word);
     if let Some(word) = words.iter().find(|word| !is_valid(word)) {
         return Err(format!("{word} is not a log level: expected error, warn, info, debug, trace or MODULE=LEVEL"));
     }
@@ -158,6 +159,7 @@ mod tests {
         for wrong in ["inof", "verbose", "inof,raftsman_log=debug", "raftsman=inof"] {
             assert!(parse_level(wrong).is_err(), "{wrong}");
         }
+        assert_eq!(parse_level("rustls,info").unwrap(), "rustls,info");
         assert_eq!(parse_level("WARNING, raftsman_log,h2=info").unwrap(), "warn,raftsman_log,h2=info");
     }
 
