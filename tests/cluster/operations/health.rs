@@ -3,7 +3,8 @@
 use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
 
 use super::{
-    TOPIC, create_topic, produce, produce_much, run_commands_of, set_rate, start_tool, stop, values, wait_for_health,
+    TOPIC, create_topic, produce, produce_much, run, run_commands_of, set_rate, start_tool, stop, values,
+    wait_for_health,
 };
 use crate::cluster::bad_start::last_line;
 
@@ -65,7 +66,8 @@ fn reordered_log_dirs_and_a_low_file_limit_are_named_and_change_nothing() {
     let node = cluster.node(1);
     node.launch_through(&["sh", "-c", "ulimit -n 64; exec \"$@\"", "sh"]);
     assert!(last_line(&node.start_in_vain()).contains("ulimit -n"));
-    node.launch_through(&[]);
+    // Earlier releases work with this limit.
+    node.launch_through(&["sh", "-c", "ulimit -n 80; exec \"$@\"", "sh"]);
 
     let (old, new) = (node.data().display().to_string(), node.directory().join("new"));
     node.set("log.dirs", &format!("{},{old}", new.display()));
@@ -74,4 +76,46 @@ fn reordered_log_dirs_and_a_low_file_limit_are_named_and_change_nothing() {
     node.set("metadata.log.dir", &old);
     cluster.start_nodes();
     assert_eq!(values(&cluster), ["kept"]);
+}
+
+#[test]
+fn an_address_that_is_shared_on_another_listener_is_not_ok() {
+    let protocols = ("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUTSIDE:PLAINTEXT");
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[protocols]));
+    let shared = cluster.add_broker().free_address();
+    for node in &mut cluster.nodes {
+        let listeners = node.setting("listeners").expect("a node has listeners");
+        node.set("listeners", &format!("{listeners},OUTSIDE://{}", node.free_address()));
+        node.set("advertised.listeners", &format!("PLAINTEXT://{},OUTSIDE://{shared}", node.client_address));
+    }
+    cluster.start_nodes();
+    wait_for_health(cluster.node(1), false, &[&format!("share {shared}")]);
+}
+
+#[test]
+fn health_is_not_ok_if_acls_hide_topics_or_the_quorum() {
+    let settings = [
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+        ("allow.everyone.if.no.acl.found", "true"),
+    ];
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
+    create_topic(&cluster, "1");
+    run(&cluster, "kafka-acls", &["--add", "--allow-principal", "User:*", "--operation", "All", "--cluster"]);
+    wait_for_health(cluster.node(1), true, &["Partitions: 1"]);
+    for (resource, text) in
+        [("--topic=orders", "Describe on these topics: orders"), ("--cluster", "Describe on the cluster")]
+    {
+        // The tool may fail to list the ACLs after it has denied itself that permission.
+        let deny = format!("kafka-acls --add --deny-principal User:* --operation Describe {resource}");
+        start_tool(cluster.node(1), &deny, |_| ()).wait(PATIENCE);
+        wait_for_health(cluster.node(1), false, &[text]);
+    }
+    run(&cluster, "health", &["--server-only"]);
+}
+
+#[test]
+fn the_container_probe_does_not_wait_for_a_stopped_node() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    let mut probe = start_tool(cluster.node(1), "health --server-only --timeout-ms 3600000", |_| ());
+    assert!(!probe.wait(PATIENCE).success() && probe.output().contains("refused"), "{}", probe.output());
 }

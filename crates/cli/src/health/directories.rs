@@ -1,5 +1,7 @@
+use std::collections::BTreeSet;
+
 use futures::future::join_all;
-use raftsman_client::{Client, ClusterDescription, LogDirDescription};
+use raftsman_client::{Client, ClusterDescription, LogDirDescription, Metadata};
 use raftsman_settings::node;
 use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
@@ -10,11 +12,13 @@ pub struct Directories {
     pub failed: Vec<String>,
     /// Directories with no more free space than their reserve. Produce is refused there.
     pub full: Vec<String>,
+    /// Topics in the directories that the user may not describe, so their state is unknown.
+    pub denied_topics: Vec<String>,
 }
 
 /// What brokers say of their log directories. All are asked at once. A broker that does not
 /// answer in time, or refuses, is left out.
-pub async fn ask(client: &Client, cluster: &ClusterDescription, deadline: Instant) -> Directories {
+pub async fn ask(client: &Client, cluster: &ClusterDescription, visible: &Metadata, deadline: Instant) -> Directories {
     let asked = cluster.brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| async {
         let node_id = broker.node_id;
         let told = timeout_at(deadline, client.describe_log_dirs(node_id)).await;
@@ -25,8 +29,10 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, deadline: Instan
         (node_id, told, reserve.unwrap_or(0))
     });
     let mut amiss = Directories::default();
+    let mut stored = BTreeSet::new();
     for (node_id, told, reserve) in join_all(asked).await {
         for directory in told {
+            stored.extend(directory.replicas.keys().map(|at| at.topic.clone()));
             let named = format!("{} of node {node_id}", directory.path);
             if directory.error != ErrorCode::None {
                 amiss.failed.push(named);
@@ -34,6 +40,15 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, deadline: Instan
                 amiss.full.push(format!("{named} ({left} bytes left, Produce is refused)"));
             }
         }
+    }
+    // A topic is also missing from the metadata if it has just been created or deleted.
+    let missing: Vec<&str> =
+        stored.iter().map(|name| &**name).filter(|name| !visible.topics.contains_key(*name)).collect();
+    if !missing.is_empty()
+        && let Ok(Ok(found)) = timeout_at(deadline, client.describe_topics(Some(&missing))).await
+    {
+        let denied = found.topics.iter().filter(|(_, topic)| topic.error == ErrorCode::TopicAuthorizationFailed);
+        amiss.denied_topics = denied.map(|(name, _)| name.to_string()).collect();
     }
     amiss
 }

@@ -17,7 +17,7 @@ use clap::Args;
 use futures::future::select_ok;
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, Metadata};
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::{ClientProperties, block_on, connect};
+use raftsman_tools::kafka::{ClientProperties, block_on, connect_within};
 use raftsman_tools::output::say;
 use tokio::time::{Instant, timeout_at};
 
@@ -36,8 +36,8 @@ pub struct HealthArguments {
     /// Response timeout in milliseconds.
     #[arg(long, default_value_t = 5000, value_name = "MS")]
     pub timeout_ms: u64,
-    /// Check only that the server responds and is connected to its cluster, ignoring failures of
-    /// other nodes. Suitable for a container health check.
+    /// Check only that the server responds and has joined its cluster, ignoring failures of
+    /// other nodes. Does not wait for a starting server. Suitable for a container health check.
     #[arg(long)]
     pub server_only: bool,
 }
@@ -51,6 +51,7 @@ pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
         connect_timeout: timeout / 3,
         request_timeout: timeout / 3,
         api_timeout: timeout,
+        allow_auto_topic_creation: false,
         ..properties.client_options("raftsman-health")?
     };
     properties.warn_of_unused("this tool");
@@ -58,7 +59,8 @@ pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
         let deadline = Instant::now() + timeout;
         let connected = async {
             let attempts = arguments.servers().map(|address| {
-                let connecting = connect(address, options.clone());
+                // A container runtime repeats its probe, and kills a probe that waits.
+                let connecting = connect_within(arguments.server_only.then_some(0), address, options.clone());
                 Box::pin(async move { Ok::<_, Failure>((address, connecting.await?)) })
             });
             let ((address, client), _) = select_ok(attempts).await?;
@@ -122,7 +124,7 @@ async fn check_cluster(
         (nodes::ask(client, &view.cluster, arguments.servers().collect(), &quorum).await, quorum)
     };
     let (directories, leaders, (nodes, quorum), min_in_sync) = tokio::join!(
-        directories::ask(client, &view.cluster, deadline),
+        directories::ask(client, &view.cluster, &view.topics, deadline),
         leaders::ask(client, &view.topics, deadline),
         membership,
         leaders::min_in_sync(client, &view.topics, deadline),

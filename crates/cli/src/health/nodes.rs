@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use raftsman_client::{Client, ClientOptions, ClusterDescription, NodeDescription};
+use raftsman_config::Endpoint;
 use raftsman_net::{Security, connect, join_host_port};
 use raftsman_settings::node;
 use raftsman_types::{ErrorCode, listed};
@@ -28,7 +29,15 @@ pub async fn ask(
     });
     let (of_brokers, of_others) =
         tokio::join!(join_all(brokers().map(|broker| probe(client, cluster, broker))), join_all(others));
-    shared_addresses(cluster).into_iter().chain(of_brokers.into_iter().chain(of_others).flatten()).collect()
+    let mut addresses: Vec<_> = cluster.brokers.iter().map(|broker| (broker.node_id, address_of(broker))).collect();
+    let mut problems = Vec::new();
+    for (broker, probed) in brokers().zip(of_brokers) {
+        match probed {
+            Ok(listeners) => addresses.extend(explicit_addresses(&listeners).map(|at| (broker.node_id, at))),
+            Err(problem) => problems.push(problem),
+        }
+    }
+    [shared_addresses(&addresses), problems, of_others.into_iter().flatten().collect()].concat()
 }
 
 /// Whether the address accepts a TCP connection from this machine.
@@ -37,22 +46,33 @@ pub async fn is_reachable(client: &Client, host: &str, port: u16) -> bool {
     timeout(client.options().connect_timeout, connected).await.is_ok_and(|stream| stream.is_ok())
 }
 
-async fn probe(client: &Client, cluster: &ClusterDescription, broker: &NodeDescription) -> Option<String> {
+/// Returns a problem, or else the broker's `advertised.listeners`, which is empty if it cannot be read.
+async fn probe(client: &Client, cluster: &ClusterDescription, broker: &NodeDescription) -> Result<String, String> {
     let (id, address, options) = (broker.node_id, address_of(broker), client.options());
-    if !is_reachable(client, &broker.host, broker.port.try_into().ok()?).await {
-        return None;
+    if !is_reachable(client, &broker.host, broker.port.try_into().unwrap_or(0)).await {
+        return Ok(String::new());
     }
     // A restarted broker is unfenced in the metadata until it registers again, but serves no requests.
     let Some(found) = cluster_id(&address, options.clone()).await else {
-        return Some(format!("Unresponsive: node {id} at {address}"));
+        return Err(format!("Unresponsive: node {id} at {address}"));
     };
     if let Some(problem) = other_cluster(&address, &found, cluster) {
-        return Some(problem);
+        return Err(problem);
     }
-    // A broker rejects requests for the settings of another broker.
-    let error = timeout(options.request_timeout, client.broker_config(id, node::NODE_ID.name())).await.ok()?.err()?;
-    (error.code() == Some(ErrorCode::InvalidRequest))
-        .then(|| format!("Wrong advertised.listeners: node {id} advertises {address}, where another broker responds"))
+    match timeout(options.request_timeout, client.broker_config(id, node::ADVERTISED_LISTENERS.name())).await {
+        Ok(Ok(Some(listeners))) => Ok(listeners),
+        // A broker rejects requests for the settings of another broker.
+        Ok(Err(error)) if error.code() == Some(ErrorCode::InvalidRequest) => {
+            Err(format!("Wrong advertised.listeners: node {id} advertises {address}, where another broker responds"))
+        }
+        _ => Ok(String::new()),
+    }
+}
+
+/// Skips the listeners whose host or port each broker fills in for itself.
+fn explicit_addresses(listeners: &str) -> impl Iterator<Item = String> {
+    let explicit = listeners.split(',').filter_map(Endpoint::parse).filter(|it| !it.is_wildcard() && it.port != 0);
+    explicit.map(|it| join_host_port(&it.host, it.port))
 }
 
 /// `None` if the node does not respond, or has not joined a cluster.
@@ -69,11 +89,26 @@ fn address_of(broker: &NodeDescription) -> String {
     join_host_port(&broker.host, broker.port.try_into().unwrap_or(0))
 }
 
-fn shared_addresses(cluster: &ClusterDescription) -> Vec<String> {
+fn shared_addresses(addresses: &[(i32, String)]) -> Vec<String> {
     let mut by_address = BTreeMap::<String, BTreeSet<i32>>::new();
-    for broker in &cluster.brokers {
-        by_address.entry(address_of(broker).to_ascii_lowercase()).or_default().insert(broker.node_id);
+    for (id, address) in addresses {
+        by_address.entry(address.to_ascii_lowercase()).or_default().insert(*id);
     }
     let shared = by_address.iter().filter(|(_, ids)| ids.len() > 1);
     shared.map(|(at, ids)| format!("Wrong advertised.listeners: nodes {} share {at}", listed(ids, 10))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_explicit_addresses_of_different_brokers_are_shared() {
+        let brokers =
+            [(1, "A://:1,B://h:0,C://one:3,D://one:3,E://Edge:5"), (2, "A://:1,B://h:0,C://two:3, F://edge:5")];
+        let addresses: Vec<_> =
+            brokers.into_iter().flat_map(|(id, all)| explicit_addresses(all).map(move |at| (id, at))).collect();
+        let shared = shared_addresses(&addresses);
+        assert!(matches!(&shared[..], [only] if only.ends_with("share edge:5")), "{shared:?}");
+    }
 }

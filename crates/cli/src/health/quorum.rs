@@ -9,6 +9,8 @@ use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
 
 const ASK_EVERY: Duration = Duration::from_millis(50);
+/// Running voters may need this long to be heard.
+const HEARD_WITHIN: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Quorum {
@@ -18,8 +20,10 @@ pub enum Quorum {
         /// Node IDs, with their addresses if these are known.
         missing: Vec<(i32, Option<String>)>,
     },
-    /// The user may not ask, or the server does not know the request.
-    Hidden(String),
+    /// The user may not describe the cluster.
+    Denied(String),
+    /// The server does not know the request.
+    Unsupported(String),
     /// No active controller answers.
     Silent(String),
 }
@@ -28,8 +32,8 @@ impl Quorum {
     pub fn is_well(&self) -> bool {
         match self {
             Quorum::Known { missing, .. } => missing.is_empty(),
-            Quorum::Hidden(_) => true,
-            Quorum::Silent(_) => false,
+            Quorum::Unsupported(_) => true,
+            Quorum::Denied(_) | Quorum::Silent(_) => false,
         }
     }
 
@@ -37,8 +41,18 @@ impl Quorum {
     pub fn spare_voters(&self) -> Option<usize> {
         match self {
             Quorum::Known { voters, missing, .. } => Some((voters - missing.len()).saturating_sub(voters / 2 + 1)),
-            Quorum::Hidden(_) => None,
+            Quorum::Denied(_) | Quorum::Unsupported(_) => None,
             Quorum::Silent(_) => Some(0),
+        }
+    }
+
+    /// The result if responses stop after `waited`. Early responses list running voters as missing.
+    fn interrupted_after(self, waited: Duration) -> Quorum {
+        match self {
+            Quorum::Known { .. } if waited < HEARD_WITHIN => {
+                Quorum::Silent("the bootstrap server or the active controller stopped responding".to_owned())
+            }
+            other => other,
         }
     }
 
@@ -57,7 +71,7 @@ impl Quorum {
                 let named = if missing.is_empty() { "none".to_owned() } else { names.collect::<Vec<_>>().join(", ") };
                 format!("Quorum: {} of {voters} voters\tActive: {leader}\tMissing: {named}", voters - missing.len())
             }
-            Quorum::Hidden(why) | Quorum::Silent(why) => format!("Quorum: unknown ({why})"),
+            Quorum::Denied(why) | Quorum::Unsupported(why) | Quorum::Silent(why) => format!("Quorum: unknown ({why})"),
         }
     }
 }
@@ -76,19 +90,18 @@ pub async fn ask(client: &Client, deadline: Instant) -> Quorum {
                 present.extend(heard(&quorum, waited, *committed.get_or_insert(quorum.high_watermark)));
                 found = judge(&quorum, &present);
             }
-            Ok(Err(error)) if is_refusal(&error) => return Quorum::Hidden(error.to_string()),
+            Ok(Err(error @ ClientError::Unsupported { .. })) => return Quorum::Unsupported(error.to_string()),
+            Ok(Err(error)) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => {
+                return Quorum::Denied(error.to_string());
+            }
             Ok(Err(error)) => found = Quorum::Silent(error.to_string()),
-            Err(_) => return found,
+            Err(_) => return found.interrupted_after(waited),
         }
         if found.is_well() || Instant::now() >= enough {
             return found;
         }
         tokio::time::sleep(ASK_EVERY).await;
     }
-}
-
-fn is_refusal(error: &ClientError) -> bool {
-    matches!(error, ClientError::Unsupported { .. }) || error.code() == Some(ErrorCode::ClusterAuthorizationFailed)
 }
 
 /// The leader, and the voters that it heard `within` this time and that have the `committed`
@@ -119,6 +132,13 @@ mod tests {
     use raftsman_client::QuorumReplica;
 
     use super::*;
+
+    #[test]
+    fn voters_are_not_blamed_for_a_server_that_stops_during_the_check() {
+        let found = Quorum::Known { voters: 3, leader: 1, missing: vec![(2, None), (3, None)] };
+        assert!(matches!(found.clone().interrupted_after(ASK_EVERY), Quorum::Silent(_)));
+        assert_eq!(found.clone().interrupted_after(HEARD_WITHIN), found);
+    }
 
     #[test]
     fn voters_that_are_silent_or_behind_are_missing() {

@@ -48,8 +48,8 @@ impl Report {
     }
 
     pub fn is_well(&self) -> bool {
-        let Directories { failed, full } = &self.directories;
-        let amiss = [&self.leaderless, &self.under_replicated, failed, full, &self.nodes];
+        let Directories { failed, full, denied_topics } = &self.directories;
+        let amiss = [&self.leaderless, &self.under_replicated, failed, full, denied_topics, &self.nodes];
         self.has_controller
             && amiss.iter().all(|list| list.is_empty())
             && self.fenced.is_empty()
@@ -87,10 +87,16 @@ impl Report {
             ("Full directories", &self.directories.full),
             ("Under-replicated", &self.under_replicated),
             ("Without leader", &self.leaderless),
+            ("Permission denied: the check needs Describe on these topics", &self.directories.denied_topics),
         ] {
             if !named.is_empty() {
                 lines.push(format!("{what}: {}", listed(named, 10)));
             }
+        }
+        if matches!(self.quorum, Some(Quorum::Denied(_))) {
+            lines.push(
+                "Permission denied: the check needs Describe on the cluster, except with --server-only".to_owned(),
+            );
         }
         lines.extend(describe_unserved(&self.leaders.unserved).map(|named| format!("Not served: {named}")));
         if !self.leaders.unreachable.is_empty() {
@@ -178,12 +184,13 @@ pub(super) mod tests {
     #[test]
     fn failed_and_full_directories_are_named() {
         let cluster = cluster(false, Some(1));
-        let directories = Directories { failed: vec!["/b of node 2".to_owned()], full: Vec::new() };
+        let directories = Directories { failed: vec!["/b of node 2".to_owned()], ..Directories::default() };
         let report = Report { directories, ..Report::of(&cluster, &topics(Some(1), &[1, 2])) };
         let lines = report.lines(&cluster);
         assert!(lines.contains(&"Failed directories: /b of node 2".to_owned()), "{lines:?}");
         assert_eq!(lines.last().unwrap(), "NOT OK");
-        let directories = Directories { failed: Vec::new(), full: vec!["/a of node 1 (7 bytes left)".to_owned()] };
+        let directories =
+            Directories { full: vec!["/a of node 1 (7 bytes left)".to_owned()], ..Directories::default() };
         let lines = Report { directories, ..report }.lines(&cluster);
         assert!(lines.contains(&"Full directories: /a of node 1 (7 bytes left)".to_owned()), "{lines:?}");
         assert_eq!(lines.last().unwrap(), "NOT OK");
