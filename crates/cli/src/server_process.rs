@@ -8,7 +8,7 @@ use std::process::{Command, ExitCode, Stdio};
 
 use clap::Args;
 use raftsman_config::read_text;
-use raftsman_settings::syntax::properties;
+use raftsman_settings::syntax::{environment, properties};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::key_value;
 use raftsman_tools::output::say;
@@ -88,16 +88,32 @@ fn is_wanted(id: i32, arguments: &ServerStopArguments) -> bool {
     let Ok(words) = fs::read(process.join("cmdline")) else { return false };
     let words: Vec<String> =
         words.split(|byte| *byte == 0).map(|word| String::from_utf8_lossy(word).into_owned()).collect();
-    let Some(settings) = settings(&words, &process.join("cwd")) else { return false };
-    let is = |wanted: &Option<String>, key: &str, default: &str| {
-        let value = settings.iter().rev().find(|(known, _)| known == key).map_or(default, |(_, value)| value);
-        wanted.as_ref().is_none_or(|wanted| wanted == value)
-    };
-    is(&arguments.node_id, "node.id", "1") && is(&arguments.process_role, "process.roles", "broker,controller")
+    settings(&words, &process).is_some_and(|settings| is_selected(&settings, arguments))
 }
 
-/// The settings of a node with this command line, `None` if it is none.
-fn settings(words: &[String], folder: &Path) -> Option<Vec<(String, String)>> {
+fn is_selected(settings: &[(String, String)], arguments: &ServerStopArguments) -> bool {
+    let value = |key: &str| settings.iter().rev().find(|(known, _)| known == key).map(|(_, value)| value.trim());
+    let id = value("node.id").or_else(|| value("broker.id")).unwrap_or("1");
+    let roles = value("process.roles").unwrap_or("broker,controller");
+    arguments.node_id.as_ref().is_none_or(|wanted| wanted == id)
+        && arguments.process_role.as_ref().is_none_or(|wanted| wanted == roles)
+}
+
+/// The settings in a process's `KAFKA_*` variables, in ascending precedence.
+fn environment_settings(process: &Path) -> Vec<(String, String)> {
+    // Only the environment of another user's process is unreadable, and that process cannot be stopped.
+    let variables = fs::read(process.join("environ")).unwrap_or_default();
+    let mut settings = Vec::new();
+    for (name, value) in String::from_utf8_lossy(&variables).split('\0').filter_map(|pair| pair.split_once('=')) {
+        if let Some((key, has_cfg_prefix)) = environment::key_of(name, value) {
+            settings.insert(if has_cfg_prefix { settings.len() } else { 0 }, (key, value.to_owned()));
+        }
+    }
+    settings
+}
+
+/// The settings of a node with this command line, `None` if it is none. `process` is its directory in `/proc`.
+fn settings(words: &[String], process: &Path) -> Option<Vec<(String, String)>> {
     let program = Path::new(words.first()?).file_name()?.to_str()?;
     let starts = match program {
         // Only --log-level can precede the command.
@@ -115,7 +131,7 @@ fn settings(words: &[String], folder: &Path) -> Option<Vec<(String, String)>> {
     if !is_node {
         return None;
     }
-    let mut settings = Vec::new();
+    let mut settings = environment_settings(process);
     let mut words = words[starts..].iter().filter(|word| !word.is_empty());
     while let Some(word) = words.next() {
         match word.strip_prefix("--override") {
@@ -123,7 +139,8 @@ fn settings(words: &[String], folder: &Path) -> Option<Vec<(String, String)>> {
             Some(pair) => settings.extend(key_value(pair.trim_start_matches('=')).ok()),
             None if word.starts_with('-') => {}
             None => {
-                let read = read_text(&folder.join(word)).ok().and_then(|text| properties::parse(&text).ok());
+                let read =
+                    read_text(&process.join("cwd").join(word)).ok().and_then(|text| properties::parse(&text).ok());
                 let read = read.into_iter().flatten().map(|property| (property.key, property.value));
                 // Overrides take precedence over the file, wherever they are on the command line.
                 settings.splice(0..0, read);
@@ -138,9 +155,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_node_id_from_the_environment_is_not_taken_for_the_default() {
+        let process = tempfile::tempdir().unwrap();
+        for variables in ["KAFKA_NODE_ID=2", "KAFKA_BROKER_ID=2", "KAFKA_CFG_NODE_ID=2\0KAFKA_NODE_ID=1"] {
+            fs::write(process.path().join("environ"), variables).unwrap();
+            let found = settings(&["raftsman", "server"].map(str::to_owned), process.path()).unwrap();
+            let stops = |id: &str| {
+                is_selected(&found, &ServerStopArguments { node_id: Some(id.to_owned()), process_role: None })
+            };
+            assert_eq!(["1", "2"].map(stops), [false, true], "{variables}");
+        }
+    }
+
+    #[test]
     fn nodes_are_known_by_their_command_lines() {
         let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("a.properties"), "node.id=7\nprocess.roles=broker\n").unwrap();
+        fs::create_dir(folder.path().join("cwd")).unwrap();
+        fs::write(folder.path().join("cwd/a.properties"), "node.id=7\nprocess.roles=broker\n").unwrap();
         let read = |line: &str| {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
             let found = settings(&words, folder.path())?;

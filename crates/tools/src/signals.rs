@@ -66,6 +66,11 @@ impl EndSignals {
         self.0.wait_for(Option::is_some).await.ok().and_then(|first| *first).unwrap_or(TERMINATE)
     }
 
+    /// The exit code for the first signal, if one has arrived.
+    pub(crate) fn exit_code(&self) -> Option<ExitCode> {
+        self.0.borrow().map(|first| first.exit_code.into())
+    }
+
     /// The exit code of a console consumer without errors. Ctrl-C is the normal way to end one.
     pub(crate) fn consumer_exit_code(&self) -> ExitCode {
         self.0.borrow().filter(|first| *first != INTERRUPT).map_or(ExitCode::SUCCESS, |first| first.exit_code.into())

@@ -5,7 +5,7 @@ use std::io::Write;
 use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
 use rustix::process::Signal;
 
-use super::{TOPIC, create_topic, start_tool, values};
+use super::{TOPIC, create_topic, run, start_tool, values, wait_for_output};
 
 #[test]
 fn sighup_stops_a_node_cleanly_unless_it_runs_under_nohup() {
@@ -55,4 +55,39 @@ fn console_tools_wait_for_their_broker_and_finish_their_work_at_sigterm() {
     let mut group = start_tool(cluster.node(1), "kafka-consumer-groups --describe --group g", |_| ());
     assert!(group.wait(PATIENCE).success());
     assert!(group.output().contains("no active members") && group.output().contains(TOPIC));
+}
+
+#[test]
+fn performance_tools_finish_their_work_and_print_their_results_at_a_signal() {
+    let settings = [("offsets.topic.num.partitions", "1"), ("transaction.state.log.num.partitions", "1")];
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
+    create_topic(&cluster, "1");
+    let both = "--topic orders --num-records 1000000 --reporting-interval 100";
+    let produce =
+        format!("kafka-producer-perf-test {both} --record-size 1 --throughput 20 --transaction-duration-ms 600000");
+    let mut producer = start_tool(cluster.node(1), &produce, |_| ());
+    producer.wait_for("progress", PATIENCE, |said| said.contains("records sent").then_some(()));
+    producer.signal(Signal::INT);
+    assert_eq!(producer.wait(PATIENCE).code(), Some(130));
+    assert!(producer.output().contains("99.9th"), "{}", producer.output());
+    wait_for_output(&cluster, "kafka-transactions", &["list"], "CompleteCommit");
+
+    let consume = format!("kafka-consumer-perf-test {both} --group g --timeout 600000");
+    let mut consumer = start_tool(cluster.node(1), &consume, |_| ());
+    let state = ["--describe", "--group", "g", "--state"];
+    wait_for_output(&cluster, "kafka-consumer-groups", &state, "Stable");
+    consumer.signal(Signal::TERM);
+    assert_eq!(consumer.wait(PATIENCE).code(), Some(143));
+    assert!(run(&cluster, "kafka-consumer-groups", &state).contains("Empty"));
+}
+
+#[test]
+fn a_tls_client_waits_while_its_connections_are_closed() {
+    // A plaintext listener closes them as a container's port mapping does before the broker listens.
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    let consume = "kafka-console-consumer --topic orders --command-property security.protocol=SSL";
+    let mut tool = start_tool(cluster.node(1), consume, |_| ());
+    tool.wait_for("the reason", PATIENCE, |said| {
+        (said.contains("still waiting") && said.contains("TLS")).then_some(())
+    });
 }

@@ -50,8 +50,12 @@ pub fn connect_within(
 /// As in Kafka, an unknown bootstrap host and wrong security settings fail immediately.
 fn is_temporary(error: &ClientError) -> bool {
     match error {
+        // The cause is that of the last server, and an earlier server may be starting.
+        ClientError::Unreachable { servers, cause } if is_unknown_host(cause) => servers.contains(','),
         ClientError::Unreachable { cause, .. } | ClientError::Connection { cause, .. } => {
-            !is_tls_failure(cause) && !is_unknown_host(cause) && !cause.contains("OAuth token")
+            // A container's port mapping accepts connections and closes them until the broker listens.
+            let is_rejected = is_tls_failure(cause) && !cause.contains("closed the connection during");
+            !is_rejected && !is_unknown_host(cause) && !cause.contains("OAuth token")
         }
         other => other.is_retriable(),
     }
@@ -64,5 +68,19 @@ pub(super) fn report_wait(reason: &str) {
     if reported.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {
         *reported = Some(Instant::now());
         complain!("WARN still waiting: {reason}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_host_is_final_only_without_other_bootstrap_servers() {
+        let error = |servers: &str| ClientError::Unreachable {
+            servers: servers.to_owned(),
+            cause: "failed to lookup address information".to_owned(),
+        };
+        assert!(is_temporary(&error("a:9092,b:9092")) && !is_temporary(&error("b:9092")));
     }
 }

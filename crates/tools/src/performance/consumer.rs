@@ -15,6 +15,7 @@ use crate::kafka::{
     report_unreachable,
 };
 use crate::output::{complain, say};
+use crate::signals::EndSignals;
 
 const HEADER: &str = "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, \
                       fetch.nMsg.sec";
@@ -122,11 +123,12 @@ pub fn run(arguments: &ConsumerPerformanceArguments) -> Result<ExitCode, Failure
         let mut consumer = open(client.clone(), arguments, &properties).await?;
         let began = SystemTime::now();
         let first = Progress { at: Instant::now(), joining: Duration::ZERO, bytes: 0, count: 0 };
-        let last = read(&mut consumer, arguments, first).await?;
+        let mut signals = EndSignals::listen()?;
+        let last = read(&mut consumer, arguments, first, &mut signals).await?;
         let partitions = consumer.partitions().to_vec();
         consumer.close().await?;
         let ended = SystemTime::now();
-        if last.count < arguments.num_records {
+        if last.count < arguments.num_records && signals.exit_code().is_none() {
             check_served(&client, partitions).await?;
             complain!(
                 "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the \
@@ -142,7 +144,7 @@ pub fn run(arguments: &ConsumerPerformanceArguments) -> Result<ExitCode, Failure
             let totals = [("bytes-consumed", last.bytes), ("records-consumed", last.count)];
             print_metrics("consumer-fetch-manager-metrics", &client.options().client_id, &totals, last.at - first.at);
         }
-        Ok(ExitCode::SUCCESS)
+        Ok(signals.exit_code().unwrap_or(ExitCode::SUCCESS))
     })
 }
 
@@ -172,6 +174,7 @@ async fn read(
     consumer: &mut GroupConsumer,
     arguments: &ConsumerPerformanceArguments,
     first: Progress,
+    signals: &mut EndSignals,
 ) -> Result<Progress, Failure> {
     const POLL: Duration = Duration::from_millis(100);
     let (timeout, interval) =
@@ -180,7 +183,10 @@ async fn read(
     while now.count < arguments.num_records && last_record.elapsed() < timeout {
         let generation = consumer.place().1;
         let asked = Instant::now();
-        let records = consumer.poll(POLL).await?;
+        let records = tokio::select! {
+            records = consumer.poll(POLL) => records?,
+            _ = signals.received() => break,
+        };
         now.at = Instant::now();
         // The time of a poll in which the member joined is counted as the group's.
         if consumer.place().1 != generation {

@@ -19,6 +19,7 @@ use super::statistics::Statistics;
 use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on, connect, raw_key_value, report_unreachable};
 use crate::output::{complain, say};
+use crate::signals::EndSignals;
 
 /// The maximum number of records in flight.
 const UNSETTLED: usize = 20_000;
@@ -115,7 +116,8 @@ pub fn run(arguments: &ProducerPerformanceArguments) -> Result<ExitCode, Failure
         let client = connect(servers, client_options).await?;
         report_unreachable(&client);
         let (sent, acknowledged) = mpsc::channel(1000);
-        let records = Records { arguments, payload, pace: Pace::new(arguments.throughput), count: 0, sent };
+        let (mut signals, pace) = (EndSignals::listen()?, Pace::new(arguments.throughput));
+        let records = Records { arguments, payload, pace, count: 0, sent, signals: &mut signals };
         let producing = async {
             match transactions {
                 Some(options) => records.send_in_transactions(client, options).await,
@@ -124,12 +126,12 @@ pub fn run(arguments: &ProducerPerformanceArguments) -> Result<ExitCode, Failure
         };
         let began = Instant::now();
         let (sending, failed) = tokio::join!(producing, report(arguments, acknowledged));
-        sending?;
+        let count = sending?;
         if arguments.print_metrics {
-            let totals = [("record-error", failed), ("record-send", arguments.num_records)];
+            let totals = [("record-error", failed), ("record-send", count)];
             print_metrics("producer-metrics", &client_id, &totals, began.elapsed());
         }
-        Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        Ok(if failed == 0 { signals.exit_code().unwrap_or(ExitCode::SUCCESS) } else { ExitCode::FAILURE })
     })
 }
 
@@ -144,16 +146,21 @@ struct Records<'a> {
     /// Records that were made.
     count: u64,
     sent: mpsc::Sender<Sent>,
+    signals: &'a mut EndSignals,
 }
 
 impl Records<'_> {
-    /// The next record when it is due. None after the last.
+    /// The next record when it is due. None after the last, or after a signal.
     async fn next(&mut self) -> Option<ProducerRecord> {
-        if self.count == self.arguments.num_records {
+        if self.count == self.arguments.num_records || self.signals.exit_code().is_some() {
             return None;
         }
         let value = self.payload.make(self.count);
-        self.pace.next().await;
+        tokio::select! {
+            biased;
+            () = self.pace.next() => {}
+            _ = self.signals.received() => return None,
+        }
         self.count += 1;
         let topic = Arc::from(self.arguments.topic.as_str());
         Some(ProducerRecord { topic, value: Some(value), ..ProducerRecord::default() })
@@ -165,17 +172,17 @@ impl Records<'_> {
         let _ = self.sent.send((self.count - 1, began, size, delivery)).await;
     }
 
-    async fn send(mut self, producer: Producer) -> Result<(), Failure> {
+    async fn send(mut self, producer: Producer) -> Result<u64, Failure> {
         while let Some(record) = self.next().await {
             let (began, size) = (Instant::now(), size_of_value(&record));
             let delivery = producer.send(record).await?;
             self.follow(began, size, delivery).await;
         }
         producer.close().await;
-        Ok(())
+        Ok(self.count)
     }
 
-    async fn send_in_transactions(mut self, client: Client, options: TransactionOptions) -> Result<(), Failure> {
+    async fn send_in_transactions(mut self, client: Client, options: TransactionOptions) -> Result<u64, Failure> {
         let duration = Duration::from_millis(self.arguments.transaction_duration_ms.unwrap_or(3000));
         let mut producer = TransactionalProducer::start(client, options).await?;
         while let Some(first) = self.next().await {
@@ -190,7 +197,7 @@ impl Records<'_> {
             }
             transaction.commit().await?;
         }
-        Ok(())
+        Ok(self.count)
     }
 }
 
