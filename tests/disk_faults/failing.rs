@@ -1,6 +1,6 @@
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
 use raftsman_testkit::power::LoopDisks;
-use raftsman_testkit::{Need, require};
+use raftsman_testkit::{Need, PATIENCE, require};
 use rustix::io::Errno;
 
 use super::loaded_cluster::{LoadedCluster, TOPIC};
@@ -30,7 +30,8 @@ fn loses_its_directory(fault: DiskFault) {
     loaded.tools.wait_for_partitions("other leaders", "made-meanwhile", |p| p.leader.is_some_and(|id| id != leader));
     loaded.cluster.node(leader).wait_for_line(&["the log directory is offline"]);
 
-    loaded.cluster.node(leader).restart();
+    assert_eq!(loaded.cluster.node(leader).wait_for_exit(PATIENCE).code(), Some(1), "it has no other directory");
+    loaded.cluster.node(leader).start();
     println!("{fault:?}: a partition waited for {:?} at the most", loaded.finish());
 }
 

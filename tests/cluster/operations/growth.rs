@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, raftsman_binary};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, raftsman_binary, wait_until};
 
 use super::{TOPIC, create_topic, produce, run, run_commands_of, stop, values, wait_for_health, wait_for_output};
 
@@ -64,7 +64,13 @@ fn new_nodes_that_start_first_report_their_second_cluster_and_can_rejoin() {
     cluster.nodes[1..].iter_mut().for_each(ProcessNode::start);
     cluster.node(2).wait_for_line(&["WARN", "formed a cluster without"]);
     wait_for_health(cluster.node(2), false, &["Missing: 1 at "]);
-    assert!(cluster.node(1).start_in_vain().contains("belongs to cluster"));
+    // A node exits if it tries to join the other cluster, and logs an error otherwise. Timing decides which node does.
+    cluster.nodes.iter_mut().for_each(ProcessNode::allow_to_end);
+    cluster.node(1).start();
+    wait_until("a node to report the other cluster", PATIENCE, || {
+        cluster.nodes.iter().any(|node| node.output().contains("belongs to cluster"))
+    });
+    cluster.node(1).kill();
 
     for id in [2, 3] {
         cluster.node(id).kill();
