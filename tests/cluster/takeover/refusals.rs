@@ -165,7 +165,7 @@ fn unreadable_coordinator_records_are_skipped_only_on_request() {
 /// Adds a listener and returns its address.
 fn add_listener(node: &mut ProcessNode, protocol: &str) -> String {
     let address = node.free_address().to_string();
-    node.set("listeners", &format!("{},EXTRA://{address}", node.setting("listeners").unwrap()));
+    node.set("listeners", &format!("{},EXTRA://{address}", node.setting("listeners").expect("listeners")));
     node.set("listener.security.protocol.map", &format!("PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,EXTRA:{protocol}"));
     address
 }

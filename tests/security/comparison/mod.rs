@@ -91,10 +91,11 @@ fn unexpected_outcomes(
     clients: &[Client],
     expected: fn(&Client) -> &str,
 ) -> Vec<String> {
-    let (input, mut output) = (probe.stdin.as_mut().unwrap(), BufReader::new(probe.stdout.as_mut().unwrap()).lines());
+    let (input, mut output) =
+        (probe.stdin.as_mut().expect("a pipe"), BufReader::new(probe.stdout.as_mut().expect("a pipe")).lines());
     let mut run = |properties: &str| {
-        writeln!(input, "{properties}").unwrap();
-        output.next().expect("the JVM runs").unwrap()
+        writeln!(input, "{properties}").expect("the JVM reads");
+        output.next().expect("the JVM runs").expect("a line")
     };
     node.start();
     let first =
@@ -117,7 +118,7 @@ fn with_stores(text: &str) -> String {
 /// Writes the JAAS file and the tokens, and sets the JVM's options.
 fn write_files(node: &mut ProcessNode) {
     let (directory, issuer) = (node.directory().to_owned(), TokenIssuer::new());
-    fs::create_dir_all(&directory).unwrap();
+    fs::create_dir_all(&directory).expect("a writable directory");
     issuer.configure(node, "oauth", &directory.join("jwks"));
     for (name, claim, value) in [
         ("ann", "sub", json!("ann")),
@@ -128,14 +129,14 @@ fn write_files(node: &mut ProcessNode) {
         ("not-yet-valid", "nbf", json!(u32::MAX)),
         ("without-iat", "iat", json!(null)),
     ] {
-        fs::write(directory.join(name), issuer.token_with(claim, &value)).unwrap();
+        fs::write(directory.join(name), issuer.token_with(claim, &value)).expect("a writable directory");
     }
     let jaas = format!(
         r#"KafkaServer {{ {SCRAM}; {PLAIN} user_ann="general"; }};
         section.KafkaServer {{ {PLAIN} user_ann="${{password}}"; }};
         nousers.KafkaServer {{ {SCRAM} username="ann" password="scram"; }};"#
     );
-    fs::write(directory.join("jaas"), jaas).unwrap();
+    fs::write(directory.join("jaas"), jaas).expect("a writable directory");
     let options = format!(
         "-Xmx512m -Djava.security.auth.login.config={0}/jaas -Dpassword=section -Djavax.net.ssl.trustStore={1} \
          -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://{0}/jwks",
@@ -152,12 +153,12 @@ fn add_listeners(node: &mut ProcessNode) -> Cases {
     let mut cases = Cases::default();
     for paragraph in include_str!("cases.txt").split("\n\n").skip(1) {
         let mut lines = paragraph.lines().filter(|line| !line.starts_with('#'));
-        let (name, protocol) = lines.next().unwrap().split_once(' ').unwrap();
+        let (name, protocol) = lines.next().and_then(|line| line.split_once(' ')).expect("NAME PROTOCOL");
         let (upper, address) = (name.to_uppercase(), node.free_address());
         for (key, entry) in
             [("listeners", format!("//{address}")), ("listener.security.protocol.map", protocol.to_owned())]
         {
-            node.set(key, &format!("{},{upper}:{entry}", node.setting(key).unwrap()));
+            node.set(key, &format!("{},{upper}:{entry}", node.setting(key).expect("a listener setting")));
         }
         let nodes = if name.starts_with("controller") { "controllers" } else { "servers" };
         let common = format!(
@@ -188,7 +189,7 @@ fn add_listeners(node: &mut ProcessNode) -> Cases {
 /// Expands a word of `cases.txt` to tab-separated client properties.
 fn properties(word: &str, tokens: &Path) -> String {
     let sasl = |mechanism: &str, jaas: &str| format!("sasl.mechanism={mechanism}\tsasl.jaas.config={jaas};");
-    match word.split_once('=').unwrap() {
+    match word.split_once('=').expect("KEY=VALUE") {
         ("key", file) => with_stores(&format!("ssl.keystore.type=PEM\tssl.keystore.location=@{file}")),
         ("unsigned", user) => sasl("OAUTHBEARER", &format!("{OAUTH} unsecuredLoginStringClaim_sub={user}")),
         ("token", file) => format!(
@@ -197,7 +198,7 @@ fn properties(word: &str, tokens: &Path) -> String {
             tokens.join(file).display()
         ),
         (mechanism @ ("PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"), credentials) => {
-            let (user, password) = credentials.split_once(':').unwrap();
+            let (user, password) = credentials.split_once(':').expect("USER:PASSWORD");
             let module = if mechanism == "PLAIN" { PLAIN } else { SCRAM };
             sasl(mechanism, &format!("{module} username={user} password={password}"))
         }
