@@ -95,7 +95,7 @@ impl Connection {
 
     fn common_version(&self, key: ApiKey, ours: &RangeInclusive<i16>, highest: i16) -> Result<i16, ClientError> {
         let unsupported = || ClientError::Unsupported { address: self.address.clone(), api: key.name() };
-        let served = self.versions.of(key).ok_or_else(unsupported)?;
+        let served = self.versions.of(key).or(key.is_extension().then_some(ours)).ok_or_else(unsupported)?;
         let version = highest.min(*served.end()).min(*ours.end());
         if served.contains(&version) && ours.contains(&version) { Ok(version) } else { Err(unsupported()) }
     }

@@ -5,6 +5,7 @@
 
 mod authorizer;
 mod bearer_token;
+mod client_security;
 mod console;
 mod http_listener;
 mod input;
@@ -18,12 +19,13 @@ mod tests;
 
 pub use authorizer::with_own_users;
 pub use bearer_token::BearerToken;
+pub use client_security::client_security;
 pub use console::ConsoleConfig;
 pub use input::{
     ConfigError, JavaOptions, Settings, Source, Warning, process_environment, read_text, resolve_placeholders,
 };
 pub use listeners::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
-pub use listeners::{Endpoint, ListenerMap, VoterAddress, client_login, join_host_port, parse_host_port};
+pub use listeners::{Endpoint, ListenerMap, VoterAddress, join_host_port, parse_host_port};
 pub use listeners::{NodeTraffic, is_generated, login, sasl_differences, sasl_server, trial_login};
 pub use rest::{ProxyOptions, RestListener};
-pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig};
+pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig, host_name};

@@ -20,6 +20,8 @@ pub struct MetadataDelta {
     pub remote_logs: Vec<TopicIdPartition>,
     /// Topics that entered or left the deleted topics, or changed there.
     pub deleted_topics: Vec<TopicId>,
+    /// Topics whose mirror state changed.
+    pub mirrors: Vec<TopicId>,
 }
 
 /// The change of one partition.
@@ -53,6 +55,7 @@ impl MetadataDelta {
         delta.brokers = before.brokers.diff(&after.brokers).map(|change| *key_of(change)).collect();
         delta.configs = before.configs.diff(&after.configs).map(|change| key_of(change).clone()).collect();
         delta.remote_logs = before.remote_logs.diff(&after.remote_logs).map(|change| *key_of(change)).collect();
+        delta.mirrors = before.mirrors.diff(&after.mirrors).map(|change| *key_of(change)).collect();
         delta.deleted_topics =
             before.deleted_topics.diff(&after.deleted_topics).map(|change| *key_of(change)).collect();
         delta
@@ -65,6 +68,7 @@ impl MetadataDelta {
             && self.configs.is_empty()
             && self.remote_logs.is_empty()
             && self.deleted_topics.is_empty()
+            && self.mirrors.is_empty()
     }
 
     fn compare_topics(&mut self, before: Option<&Arc<TopicImage>>, after: Option<&Arc<TopicImage>>) {

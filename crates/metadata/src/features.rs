@@ -47,7 +47,7 @@ pub const SUPPORTED: &[(&str, i16, i16)] = &[
     (GROUP_VERSION, 0, 1),
     (SHARE_VERSION, 0, 2),
     (STREAMS_VERSION, 0, 1),
-    (RAFTSMAN_METADATA_VERSION, 0, 2),
+    (RAFTSMAN_METADATA_VERSION, 0, 3),
 ];
 
 /// The feature levels of a new cluster.
@@ -59,7 +59,7 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (GROUP_VERSION, 1),
     (SHARE_VERSION, 1),
     (STREAMS_VERSION, 1),
-    (RAFTSMAN_METADATA_VERSION, 2),
+    (RAFTSMAN_METADATA_VERSION, 3),
 ];
 
 /// [`SUPPORTED`] as a node registers it.
@@ -117,6 +117,16 @@ pub fn serves_streams_groups(image: &MetadataImage) -> bool {
 /// Whether the metadata may have remote logs and deleted topics.
 pub fn has_remote_logs(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 2
+}
+
+/// Checks that the metadata may have cluster links.
+///
+/// # Errors
+/// The message for the user.
+pub fn check_links(image: &MetadataImage) -> Result<(), &'static str> {
+    let message = "This cluster does not support cluster links yet. Upgrade all nodes, then run: kafka-features \
+                   --bootstrap-server HOST:PORT upgrade --feature raftsman.metadata.version=3";
+    if image.feature_level(RAFTSMAN_METADATA_VERSION) >= 3 { Ok(()) } else { Err(message) }
 }
 
 /// Kafka's name for a level of `metadata.version`, as its tools print it.

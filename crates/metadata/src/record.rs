@@ -6,8 +6,8 @@ use raftsman_types::{
 
 use crate::features::FeatureRange;
 use crate::{
-    Acl, BrokerRegistration, ConfigResource, DelegationToken, Durability, KafkaOrigin, PartitionImage, QuotaEntity,
-    QuotaKind, RecoveryState, RemoteLog, TokenDigest,
+    Acl, BrokerRegistration, ConfigResource, DelegationToken, Durability, KafkaOrigin, Link, Mirror, PartitionImage,
+    QuotaEntity, QuotaKind, RecoveryState, RemoteLog, TokenDigest,
 };
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of
@@ -116,6 +116,16 @@ pub enum MetadataRecord {
         topic_id: TopicId,
         deleted_at: Option<WallTime>,
     },
+    /// A cluster link was set, or removed if `link` is `None`.
+    SetLink {
+        name: Arc<str>,
+        link: Option<Arc<Link>>,
+    },
+    /// A topic became a mirror topic, or its mirror state changed.
+    SetMirror {
+        topic_id: TopicId,
+        mirror: Arc<Mirror>,
+    },
     /// A dynamic setting was set, or removed if `value` is `None`.
     SetConfig {
         resource: ConfigResource,
@@ -177,13 +187,34 @@ pub struct PartitionChange {
     pub durability: Option<Durability>,
 }
 
+/// The largest encoded sizes of a number and an id.
+const NUMBER: usize = 11;
+const ID: usize = 18;
+
+impl Link {
+    fn size_bound(&self) -> usize {
+        let settings = &self.settings;
+        let properties = settings.properties.0.iter().map(|(key, value)| key.len() + value.len() + 2 * NUMBER);
+        let texts = [&settings.bootstrap_servers, &settings.topic_pattern, &settings.group_pattern].map(String::len);
+        properties.chain(texts).sum::<usize>()
+            + self.source_cluster_id.len()
+            + self.owner.to_string().len()
+            + 16 * NUMBER
+    }
+}
+
+impl Mirror {
+    fn size_bound(&self) -> usize {
+        let ends: usize = self.ends.iter().map(|end| 3 + end.aborted_producers.len()).sum();
+        self.link.len() + 3 * ID + (ends + 2 * self.failures.len() + 4) * NUMBER
+    }
+}
+
 impl MetadataRecord {
     /// An upper bound of the record's size in the metadata log, in bytes. It is used to keep
     /// entries below their size limit.
     pub fn size_bound(&self) -> usize {
         const FIXED: usize = 64;
-        const NUMBER: usize = 11;
-        const ID: usize = 18;
         FIXED
             + match self {
                 MetadataRecord::FormCluster { cluster_id: text }
@@ -235,6 +266,8 @@ impl MetadataRecord {
                 MetadataRecord::SetConfig { resource, key, value } => {
                     resource.name.len() + key.len() + value.as_ref().map_or(0, |value| value.len()) + 4 * NUMBER
                 }
+                MetadataRecord::SetLink { name, link } => name.len() + link.as_deref().map_or(0, Link::size_bound),
+                MetadataRecord::SetMirror { mirror, .. } => mirror.size_bound(),
                 _ => 4 * NUMBER,
             }
     }

@@ -5,6 +5,7 @@
 //! | 0 | everything that releases without this feature write |
 //! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, `TakeOver`, ACLs, SCRAM credentials, delegation tokens |
 //! | 2 | remote logs, deleted topics |
+//! | 3 | cluster links, mirror topics |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
@@ -15,8 +16,8 @@ use raftsman_types::{ScramCredential, ScramMechanism};
 
 use crate::{
     Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Durability, KafkaOrigin,
-    Listener, MetadataRecord, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog,
-    RemoteLogUse,
+    Link, LinkSettings, Listener, MetadataRecord, Mirror, MirrorEnd, PartitionChange, PartitionImage, QuotaEntity,
+    QuotaKind, RecoveryState, RemoteLog, RemoteLogUse,
 };
 
 impl MetadataRecord {
@@ -78,6 +79,8 @@ impl MetadataRecord {
             | Self::ForgetTopic { topic_id: _ }
             | Self::MarkUndeleted { topic_id: _, partitions: _ }
             | Self::SetAbandonedFolder { topic_id: _, deleted_at: _ } => 2,
+            Self::SetLink { name: _, link } => link.as_deref().map_or(3, link_level),
+            Self::SetMirror { topic_id: _, mirror } => mirror_level(mirror),
             Self::RegisterBroker(registration) => registration_level(registration),
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),
         }
@@ -103,4 +106,23 @@ fn partition_level(state: &PartitionImage) -> i16 {
         durability: Durability::Written | Durability::Flushed,
     } = state;
     0
+}
+
+#[rustfmt::skip]
+fn link_level(link: &Link) -> i16 {
+    let Link { id: _, epoch: _, state: _, source_cluster_id: _, owner: _, owner_address: _, settings } = link;
+    let LinkSettings {
+        bootstrap_servers: _, properties: _, topic_pattern: _, group_pattern: _, skips_schemas: _, copies_acls: _,
+        copies_quotas: _, bytes_per_second: _,
+    } = settings;
+    3
+}
+
+#[rustfmt::skip]
+fn mirror_level(mirror: &Mirror) -> i16 {
+    let Mirror {
+        link: _, link_id: _, source_topic_id: _, state: _, epoch: _, failures: _, complete_at: _,
+        ignores_tombstones: _, ends,
+    } = mirror;
+    ends.first().map_or(3, |MirrorEnd { offset: _, source_offset: _, aborted_producers: _ }| 3)
 }

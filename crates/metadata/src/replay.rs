@@ -14,7 +14,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{
     BrokerRegistration, BrokerState, ConfigResource, EntryOutcome, MetadataEntry, MetadataImage, MetadataRecord,
-    PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings, TopicImage,
+    Mirror, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings, TopicImage,
 };
 
 /// Why a record cannot be replayed.
@@ -110,6 +110,8 @@ impl MetadataImage {
             MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => {
                 set(&mut self.abandoned_folders, *topic_id, *deleted_at);
             }
+            MetadataRecord::SetLink { name, link } => set(&mut self.links, name.clone(), link.clone()),
+            MetadataRecord::SetMirror { topic_id, mirror } => self.set_mirror(*topic_id, mirror),
             MetadataRecord::SetQuota { entity, kind, value } => self.set_quota(entity, *kind, *value)?,
             MetadataRecord::SetConfig { resource, key, value } => self.set_config(resource, key, value.as_ref()),
             MetadataRecord::CreateAcl { id, acl } => self.acls.insert(*id, acl),
@@ -187,6 +189,7 @@ impl MetadataImage {
             }
             self.configs.remove(&ConfigResource::topic(topic.name.clone()));
             self.undeleted.remove(&topic_id);
+            self.mirrors.remove(&topic_id);
             for partition in self.remote_logs_of(topic_id).map(|(partition, _)| partition).collect::<Vec<_>>() {
                 self.remote_logs.remove(&TopicIdPartition { topic_id, partition });
             }
@@ -221,6 +224,12 @@ impl MetadataImage {
         }
         Arc::make_mut(topic).partitions.insert(change.partition, Arc::new(after));
         Ok(())
+    }
+
+    fn set_mirror(&mut self, topic_id: TopicId, mirror: &Arc<Mirror>) {
+        if self.topics.contains_key(&topic_id) {
+            self.mirrors.insert(topic_id, mirror.clone());
+        }
     }
 
     fn set_quota(&mut self, entity: &QuotaEntity, kind: QuotaKind, value: Option<f64>) -> Result<(), BrokenInvariant> {

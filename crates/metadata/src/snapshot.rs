@@ -77,12 +77,23 @@ impl MetadataImage {
                     .iter()
                     .map(|(at, log)| MetadataRecord::SetRemoteLog { at: *at, log: Some(log.clone()) }),
             )
+            .chain(self.records_of_links())
             .chain(quotas)
             .chain(self.acls.iter().map(|(id, acl)| MetadataRecord::CreateAcl { id, acl: acl.clone() }))
             .chain(MetadataRecord::of_users(&self.scram_users))
             .chain(self.tokens.iter().cloned().map(MetadataRecord::SetDelegationToken))
             .chain(configs)
             .chain(producer_ids)
+    }
+
+    fn records_of_links(&self) -> Vec<MetadataRecord> {
+        let links = self
+            .links
+            .iter()
+            .map(|(name, link)| MetadataRecord::SetLink { name: name.clone(), link: Some(link.clone()) });
+        let mirrors =
+            self.mirrors.iter().map(|(id, mirror)| MetadataRecord::SetMirror { topic_id: *id, mirror: mirror.clone() });
+        links.chain(mirrors).collect()
     }
 
     /// Creates and deletes each deleted topic in turn. That has to precede the live topics, which may

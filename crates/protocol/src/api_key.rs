@@ -137,11 +137,20 @@ api_keys! {
     DeleteShareGroupOffsets = 92, 0;
     StreamsGroupTopologyDescriptionUpdate = 93, 0;
     UnregisterController = 94, 0;
+    AlterLink = 32000, 0;
+    DescribeLinks = 32001, 0;
+    CommitLinkOffsets = 32002, 0;
 }
 
 impl ApiKey {
     pub fn code(self) -> i16 {
         self as i16
+    }
+
+    /// Whether only Raftsman has this API. ApiVersions omits such APIs, because clients infer Kafka's
+    /// release from it. Senders check `raftsman.metadata.version` instead.
+    pub fn is_extension(self) -> bool {
+        self >= ApiKey::AlterLink
     }
 
     fn is_flexible(self, version: i16) -> bool {
@@ -179,7 +188,7 @@ mod tests {
 
     #[test]
     fn numbers_and_header_versions_are_kafkas() {
-        for (code, key) in (0i16..).zip(ApiKey::ALL) {
+        for (code, key) in (0i16..).zip(ApiKey::ALL.iter().filter(|key| !key.is_extension())) {
             assert_eq!(key.code(), code, "the table has no gap");
             assert_eq!(ApiKey::from_code(code), Some(*key));
         }

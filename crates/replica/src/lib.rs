@@ -79,6 +79,7 @@ pub use partition::{Appender, ReplicaDescription, ValidBatch};
 pub use raftsman_log::TransactionMarker;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};
 pub use requests::deletion::{DeleteRecordsError, RecordsDeleted};
+pub use requests::mirror::{MirrorChange, MirrorLog};
 pub use requests::read::{
     FetchError, FetchRead, FetchSettings, Fetched, Isolation, ListedOffset, OffsetReader, PartitionState, ReplicaRole,
 };

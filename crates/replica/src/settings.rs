@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_log::LogConfig;
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{MetadataImage, Mirror};
 use raftsman_net::panics::contain;
 use raftsman_records::{
     Compression, Inspect, InvalidRecords, TargetCompression, ValidationLimits, validate_and_inspect,
@@ -31,6 +31,8 @@ pub(crate) struct TopicSettings {
     /// Replicas that are throttled by their own broker while they are not in sync.
     pub throttled_followers: Arc<ThrottledReplicas>,
     pub schema_validation: Option<SchemaValidation>,
+    /// Set while a cluster link keeps the topic read-only.
+    pub mirror: Option<Arc<Mirror>>,
     /// A setting that the operator has to correct.
     pub invalid: Option<String>,
     target_compression: TargetCompression,
@@ -50,6 +52,7 @@ impl TopicSettings {
             fetch_settings: FetchSettings { down_conversion: settings.message_downconversion_enable },
             deletes_records: settings.cleanup_policy.delete || (!settings.cleanup_policy.compact && invalid.is_none()),
             tiering: tiering(&settings),
+            mirror: None,
             invalid: invalid.as_ref().map(ToString::to_string),
             schema_validation: image.schema_validation(topic),
             target_compression: target_compression(&settings),
@@ -60,6 +63,20 @@ impl TopicSettings {
                 ..log_config(&settings)
             },
         }
+    }
+
+    /// In a mirror topic only the source's log start deletes records. Retention would depend on
+    /// where this cluster rolls its segments, and could remove records that the source still has.
+    fn mirrored(mut self, mirror: Option<&Arc<Mirror>>) -> TopicSettings {
+        self.mirror = mirror.cloned();
+        if mirror.is_some() {
+            self.deletes_records = false;
+            self.tiering.retention = Retention { ms: None, bytes: None };
+            if !self.log.is_tiered {
+                (self.log.retention_ms, self.log.retention_bytes) = (-1, -1);
+            }
+        }
+        self
     }
 
     /// Validates a client's records and returns their batch, converted if the topic asks for that.

@@ -61,7 +61,7 @@ pub fn export_position(image: &MetadataImage) -> Position {
 pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Export, EncodeError> {
     let mut findings = Findings::default();
     let metadata_version = metadata_version(image, options.may_upgrade, &mut findings);
-    findings.obstacles.extend(topics_in_bucket(image));
+    findings.obstacles.extend(topics_in_bucket(image).into_iter().chain(cluster_links(image)));
     let has_directories = metadata_version >= level::DIRECTORIES;
     let has_elr = image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
     let partition_version = if has_elr { 2 } else { has_directories.into() };
@@ -83,6 +83,16 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     let epoch = LeaderEpoch(i32::try_from(position.epoch).unwrap_or(i32::MAX));
     let snapshot = write_snapshot(epoch, options.now, options.voters, &records)?;
     Ok(Export { position, metadata_version, snapshot, findings })
+}
+
+/// Kafka would make mirror topics writable, and never end the source's open transactions in them.
+fn cluster_links(image: &MetadataImage) -> Option<String> {
+    let names = image.links.keys().map(|name| &**name).collect::<Vec<_>>().join(", ");
+    (!names.is_empty()).then(|| {
+        format!(
+            "Kafka has no cluster links: start Raftsman, promote or fail over these links, and delete them: {names}"
+        )
+    })
 }
 
 /// Kafka cannot read our objects, so it would show these topics without their older records.

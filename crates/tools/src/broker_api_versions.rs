@@ -45,7 +45,7 @@ fn lines(versions: &NodeVersions) -> Vec<String> {
     });
     let is_missing = |key: &&ApiKey| {
         let code = key.code();
-        !OF_CONTROLLERS.contains(&code) && versions.apis.iter().all(|api| api.key != code)
+        !key.is_extension() && !OF_CONTROLLERS.contains(&code) && versions.apis.iter().all(|api| api.key != code)
     };
     let missing = ApiKey::ALL.iter().filter(is_missing);
     let missing = missing.map(|key| (key.code(), format!("\t{}({}): UNSUPPORTED", key.name(), key.code())));

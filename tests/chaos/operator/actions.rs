@@ -14,6 +14,8 @@ use super::writing::{DAY_MS, OpenTransaction, SEGMENT_BYTES, Write};
 
 pub struct Operator {
     pub requests: Requests,
+    /// The second cluster, if links are among the operations.
+    pub standby: Option<Requests>,
     /// The folder of the [`Machines`].
     pub folder: PathBuf,
     pub topics: BTreeMap<Topic, Model>,
@@ -30,6 +32,7 @@ impl Operator {
     pub fn new(machines: &Machines) -> Operator {
         Operator {
             requests: Requests::new(machines.cluster.access()),
+            standby: machines.standby.as_ref().map(|cluster| Requests::new(cluster.access())),
             folder: machines.folder.path().to_owned(),
             topics: BTreeMap::new(),
             deleted: Vec::new(),
@@ -100,10 +103,15 @@ impl Operator {
                 Ok(())
             }),
             Action::RestoreCopy(topic) => self.restore_copy(topic),
+            Action::LinkAway(topic) => self.link_away(topic),
+            Action::AwaitCopy(topic) => self.await_copy(topic),
+            Action::SwitchAway { topic, is_failover } => self.switch_away(topic, is_failover),
+            Action::LinkBack { topic, recopies } => self.link_back(topic, recopies),
+            Action::SwitchBack { topic, is_failover } => self.switch_back(topic, is_failover),
         }
     }
 
-    fn model(&mut self, topic: Topic) -> &mut Model {
+    pub fn model(&mut self, topic: Topic) -> &mut Model {
         self.topics.get_mut(topic).expect("a plan uses only topics that exist")
     }
 
@@ -145,7 +153,7 @@ impl Operator {
         });
     }
 
-    fn alter(&self, kind: ResourceKind, name: String, settings: BTreeMap<String, String>) {
+    pub fn alter(&self, kind: ResourceKind, name: String, settings: BTreeMap<String, String>) {
         let resource = ConfigResource { kind, name };
         let changes = Vec::from_iter(settings.into_iter().map(|(key, value)| ConfigChange::Set(key, value)));
         self.requests.retry("a config change", async |client| Ok(client.alter_configs(&resource, &changes).await?));

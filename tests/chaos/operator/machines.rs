@@ -32,6 +32,7 @@ const SETTINGS: &[(&str, &str)] = &[
     ("remote.log.manager.task.interval.ms", "100"),
     ("remote.delete.delay.ms", "15000"),
     ("backup.interval.ms", "500"),
+    ("link.sync.interval.ms", "500"),
     // Longer than any clock jump.
     ("deleted.topic.retention.ms", "172800000"),
     ("transaction.max.timeout.ms", "172800000"),
@@ -46,6 +47,8 @@ const SETTINGS: &[(&str, &str)] = &[
 
 pub struct Machines {
     pub cluster: ProcessCluster,
+    /// A single node at the other end of cluster links.
+    pub standby: Option<ProcessCluster>,
     /// By node and disk. Empty unless disks are to fill up.
     small_disks: Vec<[SmallDisk; 2]>,
     /// Contains the disks, the metadata directories and the bucket.
@@ -77,7 +80,14 @@ impl Machines {
             ClusterOptions { has_clocks, ends_with_thread: true, ..ClusterOptions::new(NODES.len(), SETTINGS) };
         let mount = |node| DISKS.map(|disk| SmallDisk::mount(&mount_point(folder.path(), node, disk), 64));
         let small_disks = if operations.contains(&Operation::FullDisk) { NODES.map(mount).into() } else { Vec::new() };
-        let mut machines = Machines { cluster: ProcessCluster::prepare(&options), small_disks, folder };
+        let has_links = operations.iter().any(|it| matches!(it, Operation::LinkPromote | Operation::LinkFailover));
+        let standby = has_links.then(|| {
+            let local = Vec::from_iter(
+                SETTINGS.iter().copied().filter(|(key, _)| !key.starts_with("remote.") && !key.starts_with("backup.")),
+            );
+            ProcessCluster::start(&ClusterOptions { ends_with_thread: true, ..ClusterOptions::new(1, &local) })
+        });
+        let mut machines = Machines { cluster: ProcessCluster::prepare(&options), standby, small_disks, folder };
         for id in NODES {
             machines.list_disks(id, &DISKS);
             let (node, folder) = (machines.cluster.node(id), machines.folder.path());

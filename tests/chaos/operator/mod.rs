@@ -7,6 +7,7 @@
 
 mod actions;
 mod checks;
+mod links;
 mod machines;
 mod model;
 mod plan;
@@ -128,6 +129,11 @@ fn restored_topics_are_complete() {
 #[test]
 fn undeleted_topics_keep_their_transactions() {
     run(1, &[Operation::Undelete, Operation::Recreate, Operation::Restart]);
+}
+
+#[test]
+fn linked_topics_are_complete_after_each_switch() {
+    run(1, &[Operation::LinkPromote, Operation::LinkFailover]);
 }
 
 #[test]

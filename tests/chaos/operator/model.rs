@@ -181,6 +181,19 @@ impl Model {
         }
     }
 
+    /// The model of a copy that a cluster link has made, and that is compacted independently.
+    pub fn linked(&self) -> Model {
+        let mut copy = self.clone();
+        copy.apply_policies();
+        for entry in copy.entries.values_mut() {
+            entry.if_obsolete = Readable::May;
+            if entry.outcome == Outcome::Open {
+                entry.outcome = Outcome::Aborted;
+            }
+        }
+        copy
+    }
+
     fn is_obsolete(&self, offset: i64, entry: &Entry) -> bool {
         let replaces = |later: &Entry| later.outcome == Outcome::Committed && later.content.key == entry.content.key;
         offset < self.compactable_end

@@ -37,6 +37,10 @@ pub enum Operation {
     MissingDisk,
     RestoreTopic,
     RestoreCluster,
+    /// A topic moves to a second cluster through a link, and back through a link in the other direction.
+    LinkPromote,
+    /// The same, but the second cluster takes over during an open transaction.
+    LinkFailover,
     /// This and the next two also add their faults to the steps of other operations.
     Restart,
     FullDisk,
@@ -58,6 +62,8 @@ pub const OPERATIONS: &[(&str, Operation)] = &[
     ("missing-disk", Operation::MissingDisk),
     ("restore-topic", Operation::RestoreTopic),
     ("restore-cluster", Operation::RestoreCluster),
+    ("link-promote", Operation::LinkPromote),
+    ("link-failover", Operation::LinkFailover),
     ("restart", Operation::Restart),
     ("full-disk", Operation::FullDisk),
     ("clock-jump", Operation::ClockJump),
@@ -110,6 +116,24 @@ pub enum Action {
     },
     /// Restores the topic under another name, and checks the copy.
     RestoreCopy(Topic),
+    /// The second cluster starts to follow the topic.
+    LinkAway(Topic),
+    /// Waits until the second cluster has all records.
+    AwaitCopy(Topic),
+    /// Promotes or fails over the second cluster's copy, and checks it.
+    SwitchAway {
+        topic: Topic,
+        is_failover: bool,
+    },
+    /// Writes to the second cluster's copy, and follows that copy from this cluster.
+    LinkBack {
+        topic: Topic,
+        recopies: bool,
+    },
+    SwitchBack {
+        topic: Topic,
+        is_failover: bool,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -228,6 +252,7 @@ impl Planner<'_> {
                 DISKS.into_iter().for_each(|disk| self.step([Action::MoveDisk { topic, disk }, write.clone()]));
             }
             Operation::MissingDisk => self.remove_disk(topic),
+            Operation::LinkPromote | Operation::LinkFailover => self.link(topic, operation == Operation::LinkFailover),
             Operation::RestoreTopic => self.restore_topic(topic),
             Operation::RestoreCluster => {
                 self.step([Action::RestoreCopy(topic)]);
@@ -351,6 +376,31 @@ impl Planner<'_> {
         actions.extend(self.end_transactions());
         actions.extend([self.write(topic, None), self.write(topic, None), Action::RestoreCopy(topic)]);
         actions.push(for_all_brokers(UPLOAD_RATE, UNLIMITED));
+        self.step(actions);
+    }
+
+    /// The faults hit the cluster first as a link's source, and then as its destination.
+    fn link(&mut self, topic: Topic, is_failover: bool) {
+        // Retention that overtakes a link stops it.
+        let policy = Policy {
+            cleanup: self.one_of(&[Cleanup::Delete, Cleanup::Compact, Cleanup::Offloaded]),
+            retention_days: None,
+        };
+        let [before, during] =
+            [[0, 10, 35], [50, 70, 100]].map(|all| Action::DeleteRecords { topic, percent: self.one_of(&all) });
+        self.step([Action::Configure(topic, policy), before]);
+        let mut actions = vec![Action::LinkAway(topic), self.write(topic, None), Action::AwaitCopy(topic), during];
+        actions.extend([self.write(topic, Some(0)), self.write(topic, Some(1))]);
+        actions.extend(self.end_transactions());
+        actions.extend(is_failover.then(|| self.write(topic, Some(0))));
+        self.step(actions);
+        self.step([
+            Action::SwitchAway { topic, is_failover },
+            Action::EndTransaction { producer: 0, outcome: Outcome::Aborted },
+        ]);
+        let (recopies, replicas) = (is_failover || self.random.random(), self.some_nodes());
+        self.step([Action::LinkBack { topic, recopies }, Action::Reassign { topic, replicas }]);
+        let actions = [Action::SwitchBack { topic, is_failover: self.random.random() }, self.write(topic, None)];
         self.step(actions);
     }
 

@@ -26,7 +26,7 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 pub type Attempt<T> = Result<T, Box<dyn Error>>;
 
 pub struct Requests {
-    access: Access,
+    pub access: Access,
     pub tools: Tools,
     pub runtime: Runtime,
 }
@@ -45,7 +45,7 @@ pub async fn describe(client: &Client, topic: &str) -> Attempt<TopicMetadata> {
     Ok(described.filter(|topic| !topic.partitions.is_empty()).ok_or("the topic does not exist")?)
 }
 
-async fn list_offset(client: &Client, topic: &str, at: OffsetAt) -> Attempt<i64> {
+pub async fn list_offset(client: &Client, topic: &str, at: OffsetAt) -> Attempt<i64> {
     Ok(only(client.list_offsets([partition_of(topic)], at).await)?.ok_or("there is no such offset")?.offset)
 }
 

@@ -16,6 +16,7 @@ const PURE: &[&str] = &[
     "crates/tiering/",
     "crates/schemas/src/",
     "crates/coordinator/",
+    "crates/link/src/rules",
     "crates/controller/src/decide",
     "crates/controller/src/heartbeat",
     "crates/controller/src/actor",

@@ -29,6 +29,7 @@ const REQUESTS: &[ApiKey] = &[
     ApiKey::DescribeTopicPartitions,
     ApiKey::DescribeConfigs,
     ApiKey::DescribeLogDirs,
+    ApiKey::DescribeLinks,
     ApiKey::ListOffsets,
     ApiKey::Fetch,
     ApiKey::InitProducerId,

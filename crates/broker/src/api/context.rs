@@ -1,5 +1,6 @@
 use std::sync::{Arc, OnceLock};
 
+use raftsman_link::LinkService;
 use raftsman_metadata::Right;
 use raftsman_net::Peer;
 use raftsman_protocol::Str;
@@ -73,6 +74,7 @@ pub struct BrokerState {
     /// The share groups' state of the partitions that this broker leads.
     pub share: ShareService,
     pub schemas: SchemaService,
+    pub links: LinkService,
     pub quotas: Arc<ClientQuotas>,
     pub requests: RequestMetrics,
 }

@@ -16,8 +16,8 @@ use raftsman_types::Caller;
 use super::authorize::Refusable;
 use super::produce_queue::ProduceHistory;
 use super::{
-    Answered, BrokerState, CloseReason, Context, Node, admin, cluster, console_user, data, groups, security, share,
-    transactions, waiting_room,
+    Answered, BrokerState, CloseReason, Context, Node, admin, cluster, console_user, data, groups, links, security,
+    share, transactions, waiting_room,
 };
 use crate::cluster::{ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
@@ -193,6 +193,10 @@ pub static APIS: &[Api] = admin::with_forwarded![
     api!(reading ApiKey::PushTelemetry, 0..=0, cluster::telemetry::push, open),
     api!(reading ApiKey::ListConfigResources, 0..=1, admin::list_config_resources::handle,
         needs DescribeConfigs Cluster),
+    api!(ApiKey::AlterLink, 0..=0, links::alter::handle, needs Alter Cluster),
+    api!(reading ApiKey::DescribeLinks, 0..=0, links::describe::handle,
+        asks [ClusterAction Cluster, Describe Cluster, Describe Topic]),
+    api!(ApiKey::CommitLinkOffsets, 0..=0, links::commit_offsets::handle, needs ClusterAction Cluster),
 ];
 
 impl Node for BrokerState {
@@ -229,7 +233,7 @@ impl Node for BrokerState {
             ApiKey::StreamsGroupHeartbeat
             | ApiKey::StreamsGroupDescribe
             | ApiKey::StreamsGroupTopologyDescriptionUpdate => has_streams_groups,
-            _ => true,
+            key => !key.is_extension(),
         };
         APIS.iter().filter(is_offered).map(|api| (api.key, api.min_version, api.max_version)).collect()
     }
@@ -339,7 +343,7 @@ struct ClientConnection {
 impl Registry {
     pub fn new(state: Arc<BrokerState>) -> Registry {
         let mut by_key = vec![None; ApiKey::ALL.len()];
-        for api in APIS {
+        for api in APIS.iter().filter(|api| !api.key.is_extension()) {
             by_key[api.key.code() as usize] = Some(api);
         }
         Registry { state, by_key: by_key.into() }
@@ -370,7 +374,8 @@ impl Dispatcher for Registry {
 
 impl ClientConnection {
     fn api(&self, code: i16) -> Option<&'static Api> {
-        usize::try_from(code).ok().and_then(|index| *self.by_key.get(index)?)
+        let of_kafka = usize::try_from(code).ok().and_then(|index| *self.by_key.get(index)?);
+        of_kafka.or_else(|| APIS.iter().find(|api| api.key.code() == code))
     }
 
     fn prepare(&mut self, frame: Bytes, caller: &Caller, has_quotas: bool) -> Result<Dispatched, CloseReason> {

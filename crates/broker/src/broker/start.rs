@@ -18,7 +18,7 @@ use super::handle::BrokerHandle;
 use super::parts::Parts;
 use super::{BoundListener, StartError};
 use crate::api::registry::Registry;
-use crate::api::{BrokerState, FetchSessions, own_topic_creator, topic_creator};
+use crate::api::{BrokerState, FetchSessions, link_service, own_topic_creator, topic_creator};
 use crate::cluster::{
     BrokerStatus, ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds,
     Publisher, Registration, Session, SessionObserver, StatusSnapshot, kernel_boot_id, report_removals,
@@ -92,12 +92,13 @@ pub(super) fn start(
     let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
     let (groups, ids) = (coordinator.clone(), producer_ids.source());
     let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
-    let dead_letters = DeadLetterTopics::new(&config, peers, create_topics);
+    let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics);
     let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
     let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
     let create_topic = own_topic_creator(&controller);
     let state = Arc::new(BrokerState {
         schemas: SchemaService::new(&config, &metadata, &replicas, &controller, &quotas, create_topic, tokio),
+        links: link_service(&config, &metadata, &replicas, &controller, peers),
         share_states,
         share,
         client_metrics: ClientMetrics::default(),
@@ -123,11 +124,9 @@ pub(super) fn start(
     };
     let publisher = follow_metadata(&state, &lifecycle)?;
     join_cluster(&state, &lifecycle, wishes);
-    lifecycle.spawn(boxed(free_clients_of_stuck_writes(
-        state.replicas.stuck_writes(),
-        state.metadata.clone(),
-        threads.clone(),
-    )));
+    background.spawn(state.links.clone().run());
+    let stuck_writes = state.replicas.stuck_writes();
+    lifecycle.spawn(boxed(free_clients_of_stuck_writes(stuck_writes, state.metadata.clone(), threads.clone())));
     let opening =
         lifecycle.spawn(boxed(accept_when_admitted(acceptors, state.broker_status.status_changes(), set_ready)));
     let parts = Parts { state, threads, opening, lifecycle, background, publisher };

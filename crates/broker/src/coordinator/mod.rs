@@ -40,6 +40,7 @@ pub use markers::MarkerWriter;
 pub use overview::CommittedOffset;
 pub use raftsman_coordinator::CoordinatorMetrics;
 pub use request_context::RequestContext;
+pub(crate) use runtime::leader_of;
 pub use service::{CoordinatorService, TopicCreator};
 pub use share_state::ShareStateService;
 pub(crate) use share_state::is_temporary;

@@ -288,7 +288,7 @@ impl<M: Machine> Runtime<M> {
 }
 
 /// The broker that leads the partition of a name.
-pub(super) fn leader_of<M: Machine>(image: &MetadataImage, name: &str) -> Option<BrokerId> {
+pub(crate) fn leader_of<M: Machine>(image: &MetadataImage, name: &str) -> Option<BrokerId> {
     let topic = image.topic_by_name(M::TOPIC)?;
     topic.partition(partition_for(name, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)))?.leader
 }

@@ -44,7 +44,7 @@ impl Connection {
     /// Sends a request and waits for the answer. After an error, or if the future is dropped, the
     /// connection cannot be used again.
     pub async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, PeerError> {
-        if !self.versions.of(R::KEY).is_some_and(|served| served.contains(&version)) {
+        if !R::KEY.is_extension() && !self.versions.of(R::KEY).is_some_and(|served| served.contains(&version)) {
             return Err(PeerError::Unsupported { broker: self.broker, api: R::KEY, version });
         }
         self.ask_unchecked(request, version).await

@@ -9,7 +9,7 @@ use raftsman_replica::{
 };
 use raftsman_rpc::schemas::{Position, ReadReply};
 use raftsman_schemas::registry::{Decision, Record, Response, TOPIC};
-use raftsman_types::{Caller, LeaderEpoch, TopicIdPartition, WallTime};
+use raftsman_types::{Caller, ErrorCode, LeaderEpoch, TopicIdPartition, WallTime};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::topic::{self, Location};
@@ -116,6 +116,9 @@ impl SchemaService {
         let committed = match replicas.append(at, batch_of(&decision.records), Acks::All, origin) {
             Ok(appended) => {
                 replicas.committed(at, log.leader_epoch, appended.last_offset, Instant::now() + PATIENCE).await
+            }
+            Err(AppendError::Invalid { code: ErrorCode::PolicyViolation, message, .. }) => {
+                return Ok(Response::error(422, 42205, &message));
             }
             Err(AppendError::Invalid { message, .. }) => {
                 let message = format!("The topic {TOPIC} rejects the change; see its max.message.bytes: {message}");

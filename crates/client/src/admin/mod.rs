@@ -10,6 +10,7 @@ mod elections;
 mod features;
 mod group_offsets;
 mod groups;
+mod links;
 mod logs;
 mod offset_reset;
 mod offsets;

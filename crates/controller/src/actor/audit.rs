@@ -99,6 +99,13 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
             format!("{verb} delegation token {} of User:{}", token.id, token.owner)
         }
         MetadataRecord::RemoveDelegationToken { digest } => format!("removed delegation token {}", image.tokens.get(digest)?.id),
+        MetadataRecord::SetLink { name, link: None } => format!("deleted cluster link {name}"),
+        MetadataRecord::SetLink { name, link: Some(link) } => {
+            format!("set cluster link {name} from {} to {}", link.settings.bootstrap_servers, link.state.name())
+        }
+        MetadataRecord::SetMirror { topic_id, mirror } => {
+            format!("set mirror topic {} to {}", image.topic(*topic_id)?.name, mirror.state.name())
+        }
         MetadataRecord::SetFeatureLevel { name, level } => format!("finalized feature {name}={level}"),
         MetadataRecord::UnregisterBroker { broker, .. } => format!("unregistered broker {broker}"),
         MetadataRecord::UnregisterController { controller } => format!("unregistered controller {controller}"),

@@ -245,6 +245,8 @@ fn cluster() {
         [(Alter, C)], CreateAcls 3 CreateAclsRequest { creations: vec![reading("t")] } => |r| r.results[0].error_code == 31;
         [(Alter, C)], DeleteAcls 3 DeleteAclsRequest { filters: vec![of_topic(None)] }
             => |r| r.filter_results[0].error_code == 31 && r.filter_results[0].matching_acls.is_empty();
+        [(Alter, C)], AlterLink 0 crate::links::request("create", &[]) => |r| r.error_code == 31;
+        [(Operation::ClusterAction, C)], AlterLink 0 crate::links::request("sync", &[]) => |r| r.error_code == 31;
         [(Alter, C)], UnregisterController 0 UnregisterControllerRequest { controller_id: 2 } => |r| r.error_code == 31;
         [(Alter, C)], UnregisterBroker 0 UnregisterBrokerRequest { broker_id: 2 } => |r| r.error_code == 31;
     }

@@ -125,6 +125,9 @@ macro_rules! for_each_request {
             update_features::UpdateFeaturesRequest,
             write_share_group_state::WriteShareGroupStateRequest,
             write_txn_markers::WriteTxnMarkersRequest,
+            alter_link::AlterLinkRequest,
+            commit_link_offsets::CommitLinkOffsetsRequest,
+            describe_links::DescribeLinksRequest,
         }
     };
 }

@@ -34,6 +34,8 @@ pub(super) fn run(data: &[u8]) {
 
 /// Runs all code that handles batches from outside.
 pub(super) fn check(bytes: &Bytes) {
+    let linked = raftsman_link::read_batches(bytes.clone());
+    assert!(linked.iter().flatten().all(|batch| batch.header().has_sane_offsets()));
     let limits = ValidationLimits { require_keys: false, ..ValidationLimits::at(WallTime(1_000_000)) };
     let plain = bytes.get(22).is_none_or(|attributes| attributes & 7 == 0);
     // The batches may be accepted or refused. Rules that need the records decompress them, up to

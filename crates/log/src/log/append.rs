@@ -119,6 +119,18 @@ impl Log {
         Ok(info)
     }
 
+    /// Appends batches that a leader has copied from another cluster. The batches keep their
+    /// offsets, and only their order and checksums are checked.
+    ///
+    /// # Errors
+    /// As for [`Log::append_as_follower`].
+    pub fn append_copied(&mut self, batches: Bytes, now: WallTime) -> Result<AppendInfo, AppendError> {
+        self.check_online()?;
+        let checked = check_batches(self.tail.buffer_for(batches).freeze(), true)?;
+        self.check_continues(&checked)?;
+        self.write(CheckedBatches { is_replicated: false, ..checked }, None, now)
+    }
+
     /// Restarts the empty log at an earlier offset and keeps its producers, whose batches are all
     /// below that offset. They are kept after an error, too, because the log may have been
     /// restarted when the caller tries again.

@@ -4,37 +4,7 @@ use std::fmt;
 
 use raftsman_types::ErrorCode;
 
-/// Declares an enum whose variants have Kafka's numbers and names.
-macro_rules! numbered {
-    ($(#[$doc:meta])* $type:ident { $($variant:ident = $code:literal $name:literal,)+ }) => {
-        $(#[$doc])*
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        #[repr(u8)]
-        pub enum $type {
-            $($variant = $code,)+
-        }
-
-        impl $type {
-            pub const VALUES: &'static [$type] = &[$($type::$variant),+];
-
-            pub fn code(self) -> i8 {
-                self as i8
-            }
-
-            /// `None` for unknown numbers, and for those that only filters may have.
-            pub fn from_code(code: i8) -> Option<$type> {
-                $type::VALUES.iter().copied().find(|value| value.code() == code)
-            }
-
-            /// The name that Kafka's tools print.
-            pub fn name(self) -> &'static str {
-                match self {
-                    $($type::$variant => $name,)+
-                }
-            }
-        }
-    };
-}
+use crate::numbered::numbered;
 
 numbered! {
     /// The numbers are also the bits in fields of authorized operations. Only ACLs have `All`.

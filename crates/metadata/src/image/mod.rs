@@ -1,5 +1,6 @@
 mod broker;
 mod deleted_topic;
+mod link;
 mod origin;
 mod partition;
 mod remote_log;
@@ -13,6 +14,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, WallTime}
 
 pub use broker::{BrokerRegistration, BrokerState, Listener};
 pub use deleted_topic::DeletedTopic;
+pub use link::{Link, LinkSettings, Mirror, MirrorEnd, SourceProperties};
 pub use origin::KafkaOrigin;
 pub use partition::{PartitionImage, RecoveryState};
 pub use remote_log::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
@@ -55,6 +57,9 @@ pub struct MetadataImage {
     /// Topics that are gone for good but still have objects in the bucket, with the time of their
     /// deletion.
     pub abandoned_folders: OrdMap<TopicId, WallTime>,
+    /// The cluster links, by name.
+    pub links: OrdMap<Arc<str>, Arc<Link>>,
+    pub mirrors: OrdMap<TopicId, Arc<Mirror>>,
     /// The dynamic settings.
     pub configs: OrdMap<ConfigResource, Arc<Settings>>,
     /// The limit of each quota that is set. All are finite and greater than 0.

@@ -44,6 +44,10 @@ fn what_kafka_wrote_comes_back_byte_for_byte() {
     }
     let missing: Vec<String> = crate::registry::ENTRIES
         .iter()
+        // The corpus comes from Kafka, which lacks these APIs.
+        .filter(|entry| {
+            !raftsman_protocol::ApiKey::ALL.iter().any(|key| key.is_extension() && entry.name.starts_with(key.name()))
+        })
         .flat_map(|entry| entry.versions.clone().map(|version| (entry.name, version)))
         .filter(|message| !seen.contains(message))
         .map(|(name, version)| format!("{name} {version}"))

@@ -1,6 +1,7 @@
 pub(crate) mod data_waiter;
 pub(crate) mod leadership;
 mod measuring;
+mod mirrors;
 pub(crate) mod moving;
 mod offsets;
 mod transactions;

@@ -60,6 +60,7 @@ impl Appender {
         accepts_legacy: bool,
         inspect: Option<Inspect<'_>>,
     ) -> Result<ValidBatch, AppendError> {
+        self.partition.check_not_mirrored(&self.settings).inspect_err(|_| self.count_refusal())?;
         let directory = self.partition.directory();
         let bytes = match directory.has_space(records.len(), true) {
             true => self.settings.validate(records, accepts_legacy, self.partition.core.wall_time(), inspect),

@@ -29,6 +29,7 @@ impl Partition {
         }
         let now = self.core.wall_time();
         let state = self.state.lock();
+        self.check_not_mirrored(&self.settings.read())?;
         let leadership = self.writable_epoch(&state, acks)?;
         check_origin(&state.log, leadership.0, origin, &records)?;
         self.write(state, acks, leadership, now, |log, epoch| {
@@ -54,6 +55,9 @@ impl Partition {
         if known.is_some_and(|known| known != leadership.0) {
             return Err(AppendError::NotLeaderOrFollower);
         }
+        if let Some(skipped) = self.skip_marker_in_mirror(&state, marker, leadership.0)? {
+            return Ok(skipped);
+        }
         self.write(state, Acks::All, leadership, now, |log, epoch| log.append_marker(marker, epoch, now))
     }
 
@@ -77,7 +81,7 @@ impl Partition {
     }
 
     /// Appends to the log, and tells followers and the flushing thread.
-    fn write(
+    pub(super) fn write(
         self: &Arc<Self>,
         mut state: MutexGuard<'_, ReplicaState>,
         acks: Acks,

@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use parking_lot::MutexGuard;
 use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
@@ -15,7 +16,7 @@ const HIGH_WATERMARK: Offset = -1;
 impl Partition {
     /// Moves the log start up to an offset, or to the high watermark if the offset is -1 (KIP-107).
     pub fn delete_records(self: &Arc<Self>, offset: Offset) -> Result<RecordsDeleted, DeleteRecordsError> {
-        let mut state = self.state.lock();
+        let state = self.state.lock();
         let leader_epoch = match &state.role {
             // Deleted records stay deleted, even if another broker leads by now. So only a leader
             // that is certain may delete.
@@ -30,10 +31,19 @@ impl Partition {
         if before < 0 || before > high_watermark {
             return Err(DeleteRecordsError::OffsetOutOfRange { offset, high_watermark });
         }
+        self.advance_start(state, RecordsDeleted { before, leader_epoch })
+    }
+
+    /// Deletes committed records of a leader.
+    pub(super) fn advance_start(
+        self: &Arc<Self>,
+        mut state: MutexGuard<'_, ReplicaState>,
+        deleted: RecordsDeleted,
+    ) -> Result<RecordsDeleted, DeleteRecordsError> {
         if state.log.config().is_tiered {
-            return self.request_remote_start(RecordsDeleted { before, leader_epoch });
+            return self.request_remote_start(deleted);
         }
-        if let Err(error) = state.log.advance_log_start_offset(before, self.core.wall_time()) {
+        if let Err(error) = state.log.advance_log_start_offset(deleted.before, self.core.wall_time()) {
             self.directory().log_failed(&self.core, &error);
             return Err(DeleteRecordsError::Storage);
         }
@@ -42,7 +52,7 @@ impl Partition {
         // Segment files may have been created or removed.
         drop(state);
         self.queue_flush();
-        Ok(RecordsDeleted { before, leader_epoch })
+        Ok(deleted)
     }
 
     /// Forgets producers that have been idle for `producer.id.expiration.ms`.

@@ -22,6 +22,7 @@ mod keeping;
 mod leading;
 mod listing;
 mod measuring;
+mod mirroring;
 mod moving;
 mod reading;
 pub(crate) mod remote;

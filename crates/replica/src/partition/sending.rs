@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftsman_log::ReadData;
 use raftsman_metadata::ThrottledSide;
-use raftsman_records::Chunks;
+use raftsman_records::{Chunks, split_batches};
 use raftsman_replication::{Durability, LeaderEvent, SubscriptionKey};
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, MonotonicTime, Offset, TopicIdPartition};
@@ -72,7 +73,8 @@ impl StreamedReplica for Partition {
             },
         };
         match read {
-            Ok(read) => {
+            Ok(mut read) => {
+                limit_offset_range(&mut read, from);
                 let records = join(read.chunks);
                 self.core.metrics.replicated_out.add(records.len() as u64);
                 if limit.counts {
@@ -143,6 +145,21 @@ impl Partition {
         match own.min(of_follower) {
             0 => Err(SendDelay::Throttled),
             max_bytes => Ok(SendLimit { max_bytes, counts, can_wait }),
+        }
+    }
+}
+
+/// A follower appends what it receives to one segment, which has 2³¹ offsets. In a compacted log, a
+/// small read can cover more.
+fn limit_offset_range(read: &mut ReadData, from: Offset) {
+    let limit = from.saturating_add(i32::MAX.into());
+    if read.next_offset > limit {
+        for batch in split_batches(join(std::mem::take(&mut read.chunks)), false).map_while(Result::ok) {
+            if batch.last_offset() >= limit && !read.chunks.is_empty() {
+                break;
+            }
+            read.next_offset = batch.last_offset() + 1;
+            read.chunks.push(batch.into_bytes());
         }
     }
 }

@@ -41,6 +41,11 @@ impl ReplicaManager {
                 affected.extend(replicas.iter().map(|replica| replica.at));
             }
         }
+        for topic in delta.mirrors.iter().filter_map(|id| image.topic(*id)) {
+            self.reconfigure_broker_or_topic(&ConfigResource::topic(topic.name.clone()), &[], image)
+                .iter()
+                .for_each(update);
+        }
         let config = &self.inner.core.config;
         let (old, new) = (stream_count(before, config), stream_count(image, config));
         if old != new {

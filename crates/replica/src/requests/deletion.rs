@@ -24,8 +24,8 @@ pub enum DeleteRecordsError {
         "cannot delete before offset {offset}: only records below the high watermark {high_watermark} can be deleted"
     )]
     OffsetOutOfRange { offset: Offset, high_watermark: Offset },
-    /// The topic is only compacted.
-    #[error("the topic's cleanup.policy does not include delete")]
+    /// The topic is only compacted, or is a mirror topic.
+    #[error("the topic is read-only, or its cleanup.policy does not include delete")]
     PolicyViolation,
     /// The leader has deleted the records, but not all live replicas did before the deadline.
     #[error("not all live replicas deleted the records before the timeout")]

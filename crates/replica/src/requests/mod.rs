@@ -1,5 +1,6 @@
 pub(crate) mod append;
 pub(crate) mod deletion;
+pub(crate) mod mirror;
 pub(crate) mod read;
 pub(crate) mod refused_batches;
 pub(crate) mod transactions;

@@ -43,8 +43,10 @@ impl CurrentImage {
     }
 
     fn resolve(&self, topic: &TopicImage, config: &ReplicaConfig) -> Arc<TopicSettings> {
-        let key = self.image.configs.contains_key(&ConfigResource::topic(&*topic.name)).then_some(topic.id);
-        let resolve = || Arc::new(TopicSettings::of(&topic.name, &self.image, config));
+        let mirror = self.image.read_only_mirror(topic.id);
+        let has_overrides = mirror.is_some() || self.image.configs.contains_key(&ConfigResource::topic(&*topic.name));
+        let key = has_overrides.then_some(topic.id);
+        let resolve = || Arc::new(TopicSettings::of(&topic.name, &self.image, config).mirrored(mirror));
         Arc::clone(self.resolved.lock().entry(key).or_insert_with(resolve))
     }
 

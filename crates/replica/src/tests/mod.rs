@@ -1,3 +1,4 @@
+mod case_insensitive;
 mod catching_up;
 mod checkpoints;
 mod cleaning;
@@ -13,6 +14,7 @@ mod fetchers;
 mod full_disk;
 mod journal;
 mod metadata_changes;
+mod mirrors;
 mod moving_directories;
 mod open_files;
 mod opening;

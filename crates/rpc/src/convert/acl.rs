@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_metadata::{Acl, MetadataRecord, Operation, PatternType, Permission, ResourceType};
 use raftsman_types::Uuid;
 
-use super::{ConvertError, id_bytes, id_from_bytes, narrow, text};
+use super::{ConvertError, id_bytes, id_from_bytes, known, text};
 use crate::metadata as pb;
 
 pub(super) fn acl_to_pb(id: Uuid, acl: &Acl) -> pb::Acl {
@@ -30,8 +30,4 @@ pub(super) fn acl_from_pb(record: &pb::Acl) -> Result<MetadataRecord, ConvertErr
         permission: known("acl.permission", record.permission, Permission::from_code)?,
     };
     Ok(MetadataRecord::CreateAcl { id: id_from_bytes("acl.id", &record.id)?, acl: Arc::new(acl) })
-}
-
-fn known<T>(field: &'static str, code: i32, from_code: fn(i8) -> Option<T>) -> Result<T, ConvertError> {
-    from_code(narrow(field, code)?).ok_or(ConvertError::OutOfRange { field, value: code.into() })
 }

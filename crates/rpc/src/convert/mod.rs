@@ -8,6 +8,7 @@ mod change;
 mod configs;
 mod deleted_topic;
 mod entry;
+mod link;
 mod partition;
 mod quota;
 mod record;
@@ -104,6 +105,10 @@ fn text(value: &str) -> Arc<str> {
 fn narrow<T: TryFrom<i64>>(field: &'static str, value: impl Into<i64>) -> Result<T, ConvertError> {
     let value = value.into();
     T::try_from(value).map_err(|_| ConvertError::OutOfRange { field, value })
+}
+
+fn known<T>(field: &'static str, code: i32, from_code: fn(i8) -> Option<T>) -> Result<T, ConvertError> {
+    from_code(narrow(field, code)?).ok_or(ConvertError::OutOfRange { field, value: code.into() })
 }
 
 impl From<TopicIdPartition> for pb::TopicIdPartition {

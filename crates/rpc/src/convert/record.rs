@@ -9,6 +9,7 @@ use super::deleted_topic::{
     folder_from_pb, folder_to_pb, holder_from_pb, holder_to_pb, keep_from_pb, keep_to_pb, undeleted_from_pb,
     undeleted_to_pb,
 };
+use super::link::{link_from_pb, link_to_pb, mirror_from_pb, mirror_to_pb};
 use super::quota::{quota_from_pb, quota_to_pb};
 use super::remote_log::{remote_log_from_pb, remote_log_to_pb};
 use super::users::{digest_from_pb, scram_from_pb, scram_to_pb, token_from_pb, token_to_pb};
@@ -96,9 +97,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::CreateTopic { name, topic_id } => {
             Kind::CreateTopic(pb::CreateTopic { name: name.to_string(), topic_id: id_bytes(topic_id.0) })
         }
-        MetadataRecord::DeleteTopic { topic_id } => {
-            Kind::DeleteTopic(pb::DeleteTopic { topic_id: id_bytes(topic_id.0) })
-        }
+        MetadataRecord::DeleteTopic { topic_id: id } => Kind::DeleteTopic(pb::DeleteTopic { topic_id: id_bytes(id.0) }),
         MetadataRecord::CreatePartition { topic_id, partition, state } => Kind::CreatePartition(pb::CreatePartition {
             at: Some(TopicIdPartition { topic_id: *topic_id, partition: *partition }.into()),
             state: Some(partition_to_pb(state)),
@@ -119,6 +118,8 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::ForgetTopic { topic_id: id } => Kind::ForgetTopic(pb::ForgetTopic { topic_id: id_bytes(id.0) }),
         MetadataRecord::MarkUndeleted { topic_id, partitions } => undeleted_to_pb(*topic_id, *partitions),
         MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => folder_to_pb(*topic_id, *deleted_at),
+        MetadataRecord::SetLink { name, link } => link_to_pb(name, link.as_deref()),
+        MetadataRecord::SetMirror { topic_id, mirror } => mirror_to_pb(*topic_id, mirror),
         MetadataRecord::SetQuota { entity, kind, value } => Kind::SetQuota(quota_to_pb(entity, *kind, *value)),
         MetadataRecord::SetConfig { resource, key, value } => Kind::SetConfig(config_to_pb(resource, key, value)),
         MetadataRecord::AllocateProducerIds { broker, broker_epoch, next_producer_id } => {
@@ -181,9 +182,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
             name: text(&r.name),
             topic_id: topic_id("create_topic.topic_id", &r.topic_id)?,
         },
-        Kind::DeleteTopic(r) => {
-            MetadataRecord::DeleteTopic { topic_id: topic_id("delete_topic.topic_id", &r.topic_id)? }
-        }
+        Kind::DeleteTopic(r) => MetadataRecord::DeleteTopic { topic_id: topic_id("topic_id", &r.topic_id)? },
         Kind::CreatePartition(r) => {
             let at = at_from_pb("create_partition.at", r.at.as_ref())?;
             let state = r.state.as_ref().ok_or(ConvertError::Missing("create_partition.state"))?;
@@ -205,6 +204,8 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         Kind::ForgetTopic(r) => MetadataRecord::ForgetTopic { topic_id: topic_id("topic_id", &r.topic_id)? },
         Kind::MarkUndeleted(r) => undeleted_from_pb(r)?,
         Kind::SetAbandonedFolder(r) => folder_from_pb(r)?,
+        Kind::SetLink(r) => link_from_pb(r)?,
+        Kind::SetMirror(r) => mirror_from_pb(r)?,
         Kind::SetQuota(r) => quota_from_pb(r)?,
         Kind::SetConfig(r) => config_from_pb(r)?,
         Kind::AllocateProducerIds(r) => MetadataRecord::AllocateProducerIds {

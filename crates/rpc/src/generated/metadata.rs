@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -79,6 +79,10 @@ pub mod record {
         MarkUndeleted(super::MarkUndeleted),
         #[prost(message, tag = "30")]
         SetAbandonedFolder(super::SetAbandonedFolder),
+        #[prost(message, tag = "31")]
+        SetLink(super::SetLink),
+        #[prost(message, tag = "32")]
+        SetMirror(super::SetMirror),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -460,6 +464,95 @@ pub struct SetAbandonedFolder {
     /// Milliseconds since 1970. Absent: the folder is empty.
     #[prost(int64, optional, tag = "2")]
     pub deleted_ms: ::core::option::Option<i64>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SetLink {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// Absent: the link is removed.
+    #[prost(message, optional, tag = "2")]
+    pub link: ::core::option::Option<Link>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Link {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub id: ::prost::bytes::Bytes,
+    #[prost(int64, tag = "2")]
+    pub epoch: i64,
+    /// The numbers of states and failures are in crates/metadata/src/link_state.rs.
+    #[prost(int32, tag = "3")]
+    pub state: i32,
+    #[prost(string, tag = "4")]
+    pub source_cluster_id: ::prost::alloc::string::String,
+    /// A user's name. Absent: a node.
+    #[prost(string, optional, tag = "5")]
+    pub owner: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "6")]
+    pub owner_address: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, tag = "7")]
+    pub bootstrap_servers: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "8")]
+    pub properties: ::prost::alloc::vec::Vec<LinkProperty>,
+    #[prost(string, tag = "9")]
+    pub topic_pattern: ::prost::alloc::string::String,
+    #[prost(string, tag = "10")]
+    pub group_pattern: ::prost::alloc::string::String,
+    #[prost(bool, tag = "11")]
+    pub skips_schemas: bool,
+    #[prost(bool, tag = "12")]
+    pub copies_acls: bool,
+    #[prost(bool, tag = "13")]
+    pub copies_quotas: bool,
+    #[prost(int64, tag = "14")]
+    pub bytes_per_second: i64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LinkProperty {
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub value: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SetMirror {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub topic_id: ::prost::bytes::Bytes,
+    #[prost(string, tag = "2")]
+    pub link: ::prost::alloc::string::String,
+    #[prost(bytes = "bytes", tag = "3")]
+    pub link_id: ::prost::bytes::Bytes,
+    #[prost(bytes = "bytes", tag = "4")]
+    pub source_topic_id: ::prost::bytes::Bytes,
+    #[prost(int32, tag = "5")]
+    pub state: i32,
+    #[prost(int64, tag = "6")]
+    pub epoch: i64,
+    #[prost(message, repeated, tag = "7")]
+    pub failures: ::prost::alloc::vec::Vec<MirrorFailure>,
+    /// Milliseconds since 1970.
+    #[prost(int64, tag = "8")]
+    pub complete_ms: i64,
+    #[prost(bool, tag = "9")]
+    pub ignores_tombstones: bool,
+    #[prost(message, repeated, tag = "10")]
+    pub ends: ::prost::alloc::vec::Vec<MirrorEnd>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MirrorFailure {
+    /// -1: all partitions.
+    #[prost(int32, tag = "1")]
+    pub partition: i32,
+    #[prost(int32, tag = "2")]
+    pub failure: i32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MirrorEnd {
+    #[prost(int64, tag = "1")]
+    pub offset: i64,
+    #[prost(int64, tag = "2")]
+    pub source_offset: i64,
+    #[prost(int64, repeated, tag = "3")]
+    pub aborted_producers: ::prost::alloc::vec::Vec<i64>,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

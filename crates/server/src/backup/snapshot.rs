@@ -56,7 +56,10 @@ pub(super) fn encode(image: &MetadataImage, file: &StaticSettings) -> Bytes {
 
 fn without_secret(record: MetadataRecord) -> Option<MetadataRecord> {
     match record {
-        MetadataRecord::SetDelegationToken(_) => None,
+        // Links have credentials. Without its link, a mirror topic is restored as an ordinary topic.
+        MetadataRecord::SetDelegationToken(_) | MetadataRecord::SetLink { .. } | MetadataRecord::SetMirror { .. } => {
+            None
+        }
         // A setting that is unknown may be a plugin's password.
         MetadataRecord::SetConfig { resource, key, .. }
             if resource.resource_type == ConfigResourceType::Broker
@@ -103,7 +106,18 @@ mod tests {
         };
         let key = b"secret, of the right size: 32 b.".to_vec();
         let keys = ScramCredential { salt: key.clone(), iterations: 4096, stored_key: key.clone(), server_key: key };
+        let properties = raftsman_metadata::SourceProperties([("sasl.jaas.config".into(), "secret".into())].into());
+        let link = raftsman_metadata::Link {
+            id: raftsman_types::Uuid::ZERO,
+            epoch: 1,
+            state: raftsman_metadata::LinkState::Following,
+            source_cluster_id: "old".into(),
+            owner: raftsman_types::Principal::Node,
+            owner_address: None,
+            settings: raftsman_metadata::LinkSettings { properties, ..Default::default() },
+        };
         let records = [
+            MetadataRecord::SetLink { name: "old".into(), link: Some(Arc::new(link)) },
             set("log.retention.ms", "7"),
             set("listener.name.out.ssl.keystore.password", "secret"),
             set("a.plugins.password", "secret"),

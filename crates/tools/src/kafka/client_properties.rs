@@ -1,11 +1,10 @@
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_client::{ClientOptions, ClientTls, Security, TlsSettings};
-use raftsman_config::{JavaOptions, resolve_placeholders};
+use raftsman_client::{ClientOptions, Security};
+use raftsman_config::{client_security, resolve_placeholders};
 
 use super::properties::{Properties, read_values};
 use crate::failure::Failure;
@@ -64,23 +63,7 @@ impl ClientProperties {
 
     /// How the client encrypts and authenticates, if it has to.
     fn security(&self) -> Result<Security, Failure> {
-        let (has_tls, has_sasl) = match self.get(PROTOCOL).unwrap_or("PLAINTEXT").to_ascii_uppercase().as_str() {
-            "PLAINTEXT" => (false, false),
-            "SSL" => (true, false),
-            "SASL_PLAINTEXT" => (false, true),
-            "SASL_SSL" => (true, true),
-            other => {
-                let allowed = "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
-                return Err(Failure::Usage(format!("{PROTOCOL}={other} is not allowed: expected {allowed}")));
-            }
-        };
-        let tls = has_tls.then(|| {
-            let java = JavaOptions::of_process();
-            let settings = TlsSettings::read(|key| self.get(key).or_else(|| java.get(key)).map(str::to_owned));
-            let tls = settings.and_then(|settings| ClientTls::new("the client", settings));
-            tls.map(Arc::new).map_err(|error| Failure::Usage(error.to_string()))
-        });
-        Ok(Security::new(tls.transpose()?, has_sasl.then(|| super::login_properties::login(self)).transpose()?))
+        client_security("the client", &|key| self.get(key).map(str::to_owned)).map_err(Failure::Usage)
     }
 
     /// The options every client has.
@@ -136,5 +119,18 @@ mod tests {
         let bad = [("request.timeout.ms".to_owned(), "soon".to_owned())];
         assert!(ClientProperties::read(None, &bad).unwrap().client_options("x").is_err());
         assert!(ClientProperties::read(Some(Path::new("no-such.properties")), &[]).is_err());
+    }
+
+    #[test]
+    fn only_the_properties_of_the_mechanism_count_as_used() {
+        let values = Properties::of(&[
+            (PROTOCOL, "SASL_PLAINTEXT"),
+            ("sasl.mechanism", "scram-sha-512"),
+            ("sasl.jaas.config", "ScramLoginModule required username=\"al ice\" password = \"a\\\"b;\";"),
+            ("sasl.oauthbearer.scope", "kafka"),
+        ]);
+        let properties = ClientProperties { values };
+        assert_eq!(properties.security().unwrap().login().unwrap().user_name().as_deref(), Some("al ice"));
+        assert_eq!(properties.unused(), ["sasl.oauthbearer.scope"]);
     }
 }

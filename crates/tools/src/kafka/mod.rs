@@ -7,7 +7,6 @@ mod client_properties;
 mod connection;
 pub mod json_file;
 mod key_value;
-mod login_properties;
 mod offsets;
 mod partitions;
 mod plan_file;

@@ -136,7 +136,7 @@ pub(super) fn needs_authorizer(
 ///
 /// # Errors
 /// The active controller does not support the version.
-pub(super) async fn ask_controller<R: Forwarded>(
+pub(in crate::api) async fn ask_controller<R: Forwarded>(
     controller: &ControllerClient,
     caller: &Caller,
     needs_authorizer: bool,

@@ -78,12 +78,12 @@ pub(in crate::api) use with_forwarded;
 /// From this version on clients know TOPIC_DELETION_DISABLED.
 const DELETION_DISABLED_FROM: i16 = 3;
 /// The timeout of requests that have no field for it.
-pub(super) const TIMEOUT_MS: i32 = 30_000;
+pub(in crate::api) const TIMEOUT_MS: i32 = 30_000;
 
 pub(super) type Results<'a> = &'a mut dyn Iterator<Item = OperationResult>;
 
 /// The next result's code and message.
-pub(super) fn next(results: Results<'_>) -> (i16, Option<Str>) {
+pub(in crate::api) fn next(results: Results<'_>) -> (i16, Option<Str>) {
     results.next().map_or((ErrorCode::UnknownServerError.code(), None), outcome)
 }
 

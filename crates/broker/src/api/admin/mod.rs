@@ -5,7 +5,7 @@ pub(super) mod describe_client_quotas;
 pub(super) mod describe_configs;
 pub(super) mod describe_log_dirs;
 pub(super) mod forward;
-mod forwarded;
+pub(super) mod forwarded;
 mod forwarded_users;
 pub(super) mod incremental_alter_configs;
 pub(super) mod list_config_resources;

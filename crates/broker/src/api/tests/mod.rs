@@ -9,6 +9,7 @@ mod empty_batches;
 mod fetch_sessions;
 mod find_coordinator;
 mod idempotent_producers;
+mod links;
 mod list_offsets;
 mod long_produce;
 mod lost_leader;
@@ -117,6 +118,7 @@ impl TestBroker {
             CoordinatorService::new(&config, replicas.clone(), create_topics, share_states.clone(), Handle::current());
         let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
         let (groups, ids) = (coordinator.clone(), counted_producer_ids());
+        let links = super::link_service(&config, &metadata, &replicas, &controller, peers.clone());
         let transactions = TransactionService::new(&config, replicas.clone(), peers, groups, ids, Handle::current());
         let share =
             ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, Handle::current());
@@ -132,6 +134,7 @@ impl TestBroker {
                 create_topic,
                 Handle::current(),
             ),
+            links,
             share_states,
             share,
             client_metrics: ClientMetrics::default(),

@@ -93,6 +93,23 @@ impl SoleBroker {
         self.publish();
     }
 
+    /// Makes `orders` a topic of the deleted link `old`. The mirror epoch is the state's number.
+    pub fn set_mirror(&mut self, state: raftsman_metadata::LinkState) {
+        let mirror = raftsman_metadata::Mirror {
+            link: "old".into(),
+            link_id: AT.topic_id.0,
+            source_topic_id: TopicId::ZERO,
+            state,
+            epoch: state.code().into(),
+            failures: [].into(),
+            complete_at: raftsman_types::WallTime(0),
+            ignores_tombstones: false,
+            ends: Vec::new(),
+        };
+        self.image.mirrors.insert(AT.topic_id, Arc::new(mirror));
+        self.publish();
+    }
+
     /// Finalizes a level of a feature.
     pub fn finalize(&mut self, feature: &str, level: i16) {
         self.image.features.insert(feature.into(), level);

@@ -25,7 +25,8 @@ async fn the_table_is_the_registry() {
         let keys: Vec<i16> = response.api_keys.iter().map(|api| api.api_key).collect();
         // Groups of the newer protocols are not finalized: of consumers, share groups and streams groups.
         let is_finalized = |key: &i16| ![68, 69, 76, 77, 78, 79, 88, 89, 90, 91, 92, 93].contains(key);
-        let expected: BTreeSet<i16> = APIS.iter().map(|api| api.key.code()).filter(is_finalized).collect();
+        let expected: BTreeSet<i16> =
+            APIS.iter().filter(|api| !api.key.is_extension()).map(|api| api.key.code()).filter(is_finalized).collect();
         assert_eq!(keys, expected.into_iter().collect::<Vec<i16>>(), "sorted, each once");
         for api in &response.api_keys {
             let served = APIS.iter().find(|a| a.key.code() == api.api_key).unwrap();
@@ -121,7 +122,7 @@ const KAFKA_4_4: &[(i16, i16)] = &[
 /// Clients guess the broker's release from this table, and use what that release can do.
 #[test]
 fn the_highest_versions_are_those_of_one_release() {
-    for api in APIS {
+    for api in APIS.iter().filter(|api| !api.key.is_extension()) {
         let kafkas = KAFKA_4_4.iter().find(|(key, _)| *key == api.key.code());
         assert_eq!(kafkas.map(|(_, highest)| *highest), Some(api.max_version), "{}", api.key);
     }

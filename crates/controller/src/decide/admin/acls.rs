@@ -108,7 +108,7 @@ fn invalid(message: impl Into<String>) -> RequestError {
     refusal(ErrorCode::InvalidRequest, message)
 }
 
-fn checked(creation: &AclCreation) -> Result<Acl, RequestError> {
+pub(super) fn checked(creation: &AclCreation) -> Result<Acl, RequestError> {
     fn known<T>(field: &str, code: i8, from_code: fn(i8) -> Option<T>) -> Result<T, RequestError> {
         let name = match (field, code) {
             (_, AclFilter::ANY) => "ANY",
@@ -160,7 +160,7 @@ fn create(draft: &mut Draft, acl: Acl, rng: &mut impl Rng) -> Result<(), Request
     Ok(())
 }
 
-fn new_id(image: &MetadataImage, rng: &mut impl Rng) -> Uuid {
+pub(super) fn new_id(image: &MetadataImage, rng: &mut impl Rng) -> Uuid {
     loop {
         let mut bytes = [0; 16];
         rng.fill_bytes(&mut bytes);

@@ -55,7 +55,11 @@ fn entity_of(entry: &EntryData) -> Result<QuotaEntity, String> {
 }
 
 /// The records for the values that change.
-fn plan(image: &MetadataImage, entity: &QuotaEntity, ops: &[OpData]) -> Result<Vec<MetadataRecord>, RequestError> {
+pub(super) fn plan(
+    image: &MetadataImage,
+    entity: &QuotaEntity,
+    ops: &[OpData],
+) -> Result<Vec<MetadataRecord>, RequestError> {
     let (mut keys, mut records) = (BTreeSet::new(), Vec::new());
     for OpData { key, value, remove } in ops {
         if !keys.insert(key) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_metadata::{
-    ConfigResource, ConfigResourceType, MetadataImage, MetadataRecord, Operation, PartitionImage, RemoteLog,
+    ConfigResource, ConfigResourceType, MetadataImage, MetadataRecord, Mirror, Operation, PartitionImage, RemoteLog,
     RemoteLogUse, Resource, Settings, StaticSettings, TopicImage, features,
 };
 use raftsman_protocol::Str;
@@ -18,7 +18,7 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use super::call::Call;
 use super::thread_counts::check_thread_count;
 use crate::decide::brokers::fencing::elect_leaderless;
-use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, check_not_mirrored, refusal};
 use crate::decide::partitions::election::{change_between, partitions_of, partitions_where};
 
 const MAX_VALUE_BYTES: usize = 32 * 1024;
@@ -188,6 +188,10 @@ fn plan(
         return Err(invalid(resource, &InvalidConfig::MinInsyncReplicasNeeded));
     }
     if resource.resource_type == ConfigResourceType::Topic {
+        let mut changed = before.keys().chain(after.keys()).filter(|key| before.get(*key) != after.get(*key));
+        if changed.any(|key| Mirror::follows_setting(key)) {
+            check_not_mirrored(image, &resource.name)?;
+        }
         check_tiering(context, image, &before, &after)?;
         image.check_topic_settings(&after, &context.settings.file).map_err(|error| invalid(resource, &error))?;
     }
@@ -370,7 +374,7 @@ fn changed_list(present: &str, value: &str, kind: ChangeKind) -> String {
     list.join(",")
 }
 
-fn carry_out(context: &DecisionContext<'_>, draft: &mut Draft, resource: &ConfigResource, after: &Settings) {
+pub(super) fn carry_out(context: &DecisionContext<'_>, draft: &mut Draft, resource: &ConfigResource, after: &Settings) {
     let before = draft.image().configs.get(resource).cloned().unwrap_or_default();
     let removed = before.keys().filter(|key| !after.contains_key(*key)).map(|key| (key.clone(), None));
     let set = after.iter().filter(|(key, value)| before.get(*key) != Some(*value));

@@ -13,7 +13,7 @@ use rand::Rng;
 
 use super::allowance::Allowance;
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, check_not_mirrored, refusal};
 use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
 };
@@ -42,7 +42,7 @@ pub(super) fn create_partitions(
         } else if times.get(&topic.name).is_some_and(|times| *times > 1) {
             Err(refusal(ErrorCode::InvalidRequest, "Duplicate topic in request."))
         } else {
-            plan(draft.image(), topic, &mut room, rng)
+            check_not_mirrored(draft.image(), &topic.name).and_then(|()| plan(draft.image(), topic, &mut room, rng))
         };
         let (code, message) = match planned.and_then(|plan| allowance.take(plan.1.len()).map(|()| plan)) {
             Ok((known, added)) => {
@@ -67,7 +67,7 @@ pub(super) fn create_partitions(
 
 type Plan = (Arc<TopicImage>, Vec<Vec<BrokerId>>);
 
-fn plan(
+pub(super) fn plan(
     image: &MetadataImage,
     topic: &CreatePartitionsTopic,
     room: &mut usize,

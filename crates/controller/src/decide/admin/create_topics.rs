@@ -10,7 +10,7 @@ use raftsman_protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
 use raftsman_settings::{TopicConfig, retention, topic};
-use raftsman_types::{BrokerId, ErrorCode, TopicId, Uuid, validate_topic_name};
+use raftsman_types::{BrokerId, ErrorCode, TopicId, Uuid, is_internal_topic, validate_topic_name};
 use rand::Rng;
 
 use super::allowance::Allowance;
@@ -158,7 +158,7 @@ fn configs_in_force(context: &DecisionContext<'_>, image: &MetadataImage, name: 
     in_force.collect()
 }
 
-fn new_topic_id(image: &MetadataImage, rng: &mut impl Rng) -> TopicId {
+pub(super) fn new_topic_id(image: &MetadataImage, rng: &mut impl Rng) -> TopicId {
     loop {
         let mut bytes = [0; 16];
         rng.fill_bytes(&mut bytes);
@@ -177,6 +177,7 @@ pub(super) fn plan(
     rng: &mut impl Rng,
 ) -> Result<Plan, RequestError> {
     check_name(image, &topic.name)?;
+    check_case(context, image, &topic.name)?;
     let configs = check_configs(context, image, topic)?;
     let replicas = if topic.assignments.is_empty() {
         place(context, image, topic, *room, rng)?
@@ -211,6 +212,23 @@ pub(super) fn check_name(image: &MetadataImage, name: &str) -> Result<(), Reques
         return Err(refusal(ErrorCode::InvalidTopicException, message));
     }
     Ok(())
+}
+
+/// Rejects a name whose replicas would have the same directories as those of another topic.
+pub(super) fn check_case(context: &DecisionContext<'_>, image: &MetadataImage, name: &str) -> Result<(), RequestError> {
+    if !context.settings.is_case_insensitive {
+        return Ok(());
+    }
+    let lowercase = name.to_ascii_lowercase();
+    // Internal topics may not exist yet.
+    let internal = Some(&*lowercase).filter(|it| is_internal_topic(it) || *it == "__cluster_metadata");
+    let mut names = image.topic_ids.keys().map(|other| &**other).chain(internal);
+    let Some(other) = names.find(|other| *other != name && other.eq_ignore_ascii_case(name)) else { return Ok(()) };
+    let message = format!(
+        "Topic '{name}' collides with topic '{other}', because the log directories are on a case-insensitive file \
+         system. Choose another name, or use a case-sensitive volume."
+    );
+    Err(refusal(ErrorCode::InvalidTopicException, message))
 }
 
 /// A topic whose name differs from this one only in dots and underscores. Both would have the same

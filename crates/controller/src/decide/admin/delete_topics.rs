@@ -13,7 +13,7 @@ use rand::Rng;
 
 use super::allowance::Allowance;
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, check_not_mirrored, refusal};
 use crate::decide::partitions::deleted;
 
 /// From this version on requests may name topics by id, and names in the response may be null
@@ -89,6 +89,7 @@ fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicIm
     if !name.is_none_or(is_allowed) {
         return Err(refusal(ErrorCode::TopicAuthorizationFailed, Resource::Topic("").refusal_message()));
     }
+    check_not_mirrored(call.context.image, name.unwrap_or_default())?;
     found.ok_or_else(|| match &topic.name {
         Some(_) => refusal(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition."),
         None => refusal(ErrorCode::UnknownTopicId, "This server does not host this topic ID."),

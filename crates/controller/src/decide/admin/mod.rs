@@ -15,6 +15,7 @@ mod delegation_tokens;
 mod delete_topics;
 mod elect_leaders;
 mod incremental_alter_configs;
+mod links;
 mod thread_counts;
 mod topic_sources;
 mod unregister_broker;
@@ -25,6 +26,7 @@ use bytes::Bytes;
 use raftsman_metadata::{Operation, ResourceType, Right};
 use raftsman_protocol::messages::alter_client_quotas::AlterClientQuotasRequest;
 use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
+use raftsman_protocol::messages::alter_link::AlterLinkRequest;
 use raftsman_protocol::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
 use raftsman_protocol::messages::alter_user_scram_credentials::AlterUserScramCredentialsRequest;
 use raftsman_protocol::messages::create_acls::CreateAclsRequest;
@@ -65,6 +67,7 @@ macro_rules! apis {
         /// A request of one of the APIs that change the metadata.
         #[derive(Debug, Clone, PartialEq)]
         #[allow(missing_docs, reason = "the names are Kafka's")]
+        #[allow(clippy::large_enum_variant, reason = "`Forwarded` is boxed")]
         pub enum KafkaRequest {
             $($api($request),)*
         }
@@ -143,6 +146,8 @@ apis! {
     CreateDelegationToken: CreateDelegationTokenRequest => delegation_tokens::create, asks [CreateTokens User];
     RenewDelegationToken: RenewDelegationTokenRequest => delegation_tokens::renew, asks [];
     ExpireDelegationToken: ExpireDelegationTokenRequest => delegation_tokens::expire, asks [];
+    AlterLink: AlterLinkRequest => links::alter_link,
+        asks [Alter Cluster, AlterConfigs Cluster, ClusterAction Cluster, Alter Topic, Delete Topic];
     UpdateFeatures: UpdateFeaturesRequest => update_features::update_features, asks [Alter Cluster];
     UnregisterController: UnregisterControllerRequest => unregister_controller::unregister_controller,
         asks [Alter Cluster];

@@ -33,9 +33,10 @@ pub(in crate::decide) fn allocate(
     rng: &mut impl Rng,
 ) -> Result<Decision<ProducerIdBlock>, RequestError> {
     check_sender(context.image, sender)?;
+    let has_foreign_logs = context.image.origin.is_some() || !context.image.mirrors.is_empty();
     let first_producer_id = match context.image.next_producer_id {
         0 => rng.random_range(FIRST_IDS),
-        next if next < FIRST_IDS.start && context.image.origin.is_some() => rng.random_range(FIRST_IDS),
+        next if next < FIRST_IDS.start && has_foreign_logs => rng.random_range(FIRST_IDS),
         next => next.saturating_add(rng.random_range(SKIPPED_IDS)),
     };
     let Some(next_producer_id) = first_producer_id.checked_add(i64::from(BLOCK)) else {

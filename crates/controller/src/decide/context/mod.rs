@@ -12,5 +12,5 @@ pub(super) use controllers::unsupported;
 pub use decision_context::{DecisionContext, Liveness};
 pub(super) use draft::{Decision, Draft};
 pub use refusal::{BrokerReference, RequestError};
-pub(super) use refusal::{check_sender, refusal};
+pub(super) use refusal::{check_not_mirrored, check_sender, refusal};
 pub use settings::{ClusterSettings, TokenSettings};

@@ -37,3 +37,9 @@ pub(in crate::decide) fn check_sender(image: &MetadataImage, sender: BrokerRefer
         Some(_) => Ok(()),
     }
 }
+
+/// Rejects a client's change of a topic that a cluster link keeps read-only.
+pub(in crate::decide) fn check_not_mirrored(image: &MetadataImage, topic: &str) -> Result<(), RequestError> {
+    let mirror = image.topic_ids.get(topic).and_then(|id| image.read_only_mirror(*id));
+    mirror.map_or(Ok(()), |mirror| Err(refusal(ErrorCode::PolicyViolation, mirror.rejection(topic))))
+}

@@ -185,6 +185,7 @@ fn kafka_response(response: &KafkaResponse) -> Vec<String> {
         KafkaResponse::DeleteAcls(r) => {
             r.filter_results.iter().map(|it| line("filter", it.error_code, it.error_message.as_deref())).collect()
         }
+        KafkaResponse::AlterLink(r) => vec![line("link", r.error_code, r.error_message.as_deref())],
         KafkaResponse::UnregisterController(r) => vec![line("controller", r.error_code, r.error_message.as_deref())],
         KafkaResponse::AlterUserScramCredentials(r) => {
             r.results.iter().map(|u| line(&u.user, u.error_code, u.error_message.as_deref())).collect()

@@ -4,6 +4,7 @@ mod balancer;
 mod bucket;
 mod general;
 mod groups;
+mod links;
 mod logs;
 mod network;
 mod quorum;
@@ -22,6 +23,7 @@ pub use balancer::*;
 pub use bucket::*;
 pub use general::*;
 pub use groups::*;
+pub use links::*;
 pub use logs::*;
 pub use network::*;
 pub use quorum::*;
@@ -47,6 +49,7 @@ impl ConfigGroup {
         ConfigGroup { title: "Log maintenance", keys: logs::KEYS },
         ConfigGroup { title: "Replication", keys: replication::KEYS },
         ConfigGroup { title: "Balancer", keys: balancer::KEYS },
+        ConfigGroup { title: "Cluster links", keys: links::KEYS },
         ConfigGroup { title: "Groups and offsets", keys: groups::KEYS },
         ConfigGroup { title: "Share groups", keys: share_groups::KEYS },
         ConfigGroup { title: "Transactions", keys: transactions::KEYS },

@@ -76,3 +76,20 @@ pub(super) async fn at_a_controller() {
             [ClusterAction C] => |r| r.responses[0].error_code == 31;
     }
 }
+
+#[tokio::test]
+pub(super) async fn links() {
+    let mut sole = coordinator();
+    sole.set_mirror(raftsman_metadata::LinkState::Promoted);
+    table! { &sole.broker;
+        alter_link::AlterLinkRequest 0 { name: "old", action: "pause" }
+            [Alter C] => |r| r.error_code == 31;
+        commit_link_offsets::CommitLinkOffsetsRequest 0 {}
+            [ClusterAction C] => |r| r.error_code == 31;
+        describe_links::DescribeLinksRequest 0 { is_local: true }
+            [ClusterAction C] => |r| r.error_code == 31;
+        describe_links::DescribeLinksRequest 0 { includes_deleted: true }
+            [Describe C] => |r| r.error_code == 31;
+            [Describe T] => |r| r.links[0].topics.is_empty();
+    }
+}

@@ -96,6 +96,7 @@ thread_local! {
 #[test]
 fn every_right_has_a_row_and_a_caller_without_rights_gets_nowhere() {
     cluster::cluster();
+    cluster::links();
     cluster::settings();
     cluster::at_a_controller();
     groups::classic_groups();

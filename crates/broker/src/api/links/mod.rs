@@ -1,0 +1,96 @@
+//! Raftsman's own APIs for cluster links, and the connection of `raftsman-link` to this broker.
+
+pub(super) mod alter;
+pub(super) mod commit_offsets;
+pub(super) mod describe;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use raftsman_coordinator::groups::Groups;
+use raftsman_link::{LinkHost, LinkService, LocalCluster};
+use raftsman_net::runtime::BoxFuture;
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
+use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, CommitLinkOffsetsResponse};
+use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribeLinksResponse};
+use raftsman_replica::ReplicaManager;
+use raftsman_settings::node;
+use raftsman_types::{BrokerId, Caller, ErrorCode};
+
+use super::admin::forward::ask_controller;
+use crate::cluster::{ControllerClient, MetadataCache};
+use crate::config::BrokerConfig;
+use crate::coordinator::leader_of;
+use crate::peers::Peers;
+
+const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(15);
+
+pub(crate) fn link_service(
+    config: &BrokerConfig,
+    metadata: &MetadataCache,
+    replicas: &ReplicaManager,
+    controller: &ControllerClient,
+    peers: Peers,
+) -> LinkService {
+    let sync_interval_ms = node::LINK_SYNC_INTERVAL_MS.value_in(&config.raw).unwrap_or_default();
+    LinkService::new(LinkHost {
+        node_id: config.node_id,
+        sync_interval: Duration::from_millis(sync_interval_ms.unsigned_abs().into()),
+        config_dir: node::LINK_CONFIG_DIR.set_in(&config.raw).map(PathBuf::from),
+        images: metadata.subscribe(),
+        replicas: replicas.clone(),
+        cluster: Box::new(OwnCluster { metadata: metadata.clone(), controller: controller.clone(), peers }),
+    })
+}
+
+struct OwnCluster {
+    metadata: MetadataCache,
+    controller: ControllerClient,
+    peers: Peers,
+}
+
+fn check(code: i16, message: Option<&str>) -> Result<(), String> {
+    if code == 0 { Ok(()) } else { Err(message.unwrap_or(ErrorCode::from_code(code).name()).to_owned()) }
+}
+
+impl LocalCluster for OwnCluster {
+    fn alter(&self, request: AlterLinkRequest) -> BoxFuture<'_, Result<AlterLinkResponse, String>> {
+        Box::pin(async move {
+            let asked = ask_controller(&self.controller, &Caller::NODE, false, &request, 0, WRITE_TIMEOUT).await;
+            let (response, version) = asked
+                .map_err(|error| error.to_string())?
+                .map_err(|it| it.message.map_or_else(|| it.code.to_string(), String::from))?;
+            self.metadata.wait_for_version(version, WRITE_TIMEOUT).await;
+            check(response.error_code, response.error_message.as_deref()).map(|()| response)
+        })
+    }
+
+    fn describe(
+        &self,
+        broker: BrokerId,
+        request: DescribeLinksRequest,
+    ) -> BoxFuture<'_, Result<DescribeLinksResponse, String>> {
+        Box::pin(async move {
+            let response =
+                self.peers.ask(broker, &request, 0, REPORT_TIMEOUT).await.map_err(|error| error.to_string())?;
+            check(response.error_code, None).map(|()| response)
+        })
+    }
+
+    fn commit(
+        &self,
+        broker: BrokerId,
+        request: CommitLinkOffsetsRequest,
+    ) -> BoxFuture<'_, Result<CommitLinkOffsetsResponse, String>> {
+        Box::pin(async move {
+            let response =
+                self.peers.ask(broker, &request, 0, WRITE_TIMEOUT).await.map_err(|error| error.to_string())?;
+            check(response.error_code, None).map(|()| response)
+        })
+    }
+
+    fn group_coordinator(&self, group_id: &str) -> Option<BrokerId> {
+        leader_of::<Groups>(&self.metadata.load(), group_id)
+    }
+}

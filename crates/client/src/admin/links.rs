@@ -1,0 +1,79 @@
+//! Cluster links, which only Raftsman has.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_net::runtime::BoxFuture;
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
+use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink};
+use raftsman_types::ErrorCode;
+
+use super::cluster::ask_versions;
+use crate::connection::check;
+use crate::{Client, ClientError, Connection};
+
+/// Brokers that support this level of this feature serve the link APIs.
+const FEATURE: (&str, i16) = ("raftsman.metadata.version", 3);
+
+/// Longer than a broker waits for the source cluster and the controller.
+const ALTER_TIMEOUT: Duration = Duration::from_secs(60);
+
+impl Client {
+    /// Creates or changes a cluster link.
+    ///
+    /// # Errors
+    /// The broker rejected the request, or no broker responded. `UNSUPPORTED_VERSION` if the broker has no links.
+    pub fn alter_link<'a>(
+        &'a self,
+        request: &'a AlterLinkRequest,
+    ) -> BoxFuture<'a, Result<AlterLinkResponse, ClientError>> {
+        let what = "changing a cluster link";
+        Box::pin(self.retried(what, move || async move {
+            let response = self.link_connection().await?.request_slow(request, 0, ALTER_TIMEOUT).await?;
+            check(response.error_code, response.error_message.as_deref(), || what.to_owned())?;
+            Ok(response)
+        }))
+    }
+
+    /// The link with this name if it exists, or all links.
+    ///
+    /// # Errors
+    /// As for [`Client::alter_link`].
+    pub fn describe_links(&self, name: Option<&str>) -> BoxFuture<'_, Result<Vec<DescribedLink>, ClientError>> {
+        self.describe_links_with(DescribeLinksRequest { name: name.map(Str::copy_from), ..Default::default() })
+    }
+
+    /// Like [`Client::describe_links`], with all options of the request.
+    ///
+    /// # Errors
+    /// As for [`Client::alter_link`].
+    pub fn describe_links_with(
+        &self,
+        request: DescribeLinksRequest,
+    ) -> BoxFuture<'_, Result<Vec<DescribedLink>, ClientError>> {
+        Box::pin(async move {
+            let (what, request) = ("describing cluster links", &request);
+            let ask = move || async move { self.link_connection().await?.request(request, 0).await };
+            let response = self.retried(what, ask).await?;
+            check(response.error_code, response.error_message.as_deref(), || what.to_owned())?;
+            Ok(response.links)
+        })
+    }
+
+    /// A broker closes the connection on an unknown API, so its features are checked first.
+    async fn link_connection(&self) -> Result<Arc<Connection>, ClientError> {
+        let connection = self.any_connection().await?;
+        let features = ask_versions(&connection).await?.supported_features;
+        if !self.options().at_controllers
+            && features.iter().any(|it| it.name == FEATURE.0 && it.max_version >= FEATURE.1)
+        {
+            return Ok(connection);
+        }
+        let message = format!(
+            "{} does not support cluster links: use a broker of a current Raftsman release",
+            connection.address()
+        );
+        Err(ClientError::Server { code: ErrorCode::UnsupportedVersion, message })
+    }
+}

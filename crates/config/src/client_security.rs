@@ -1,0 +1,30 @@
+use std::sync::Arc;
+
+use raftsman_net::{ClientTls, Security, TlsSettings};
+
+use crate::input::JavaOptions;
+use crate::listeners::client_login;
+
+/// How a client encrypts and authenticates. `property` is only asked for keys that have an effect.
+/// Reads keystores, and so blocks. `label` names the client in the log.
+///
+/// # Errors
+/// What is missing or not supported. No secret is quoted.
+pub fn client_security(label: &str, property: &dyn Fn(&str) -> Option<String>) -> Result<Security, String> {
+    let (has_tls, has_sasl) = match property("security.protocol").map(|name| name.to_ascii_uppercase()).as_deref() {
+        None | Some("PLAINTEXT") => (false, false),
+        Some("SSL") => (true, false),
+        Some("SASL_PLAINTEXT") => (false, true),
+        Some("SASL_SSL") => (true, true),
+        Some(other) => {
+            let allowed = "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
+            return Err(format!("security.protocol={other} is not allowed: expected {allowed}"));
+        }
+    };
+    let tls = has_tls.then(|| {
+        let java = JavaOptions::of_process();
+        let settings = TlsSettings::read(|key| property(key).or_else(|| java.get(key).map(str::to_owned)));
+        settings.and_then(|settings| ClientTls::new(label, settings)).map(Arc::new).map_err(|error| error.to_string())
+    });
+    Ok(Security::new(tls.transpose()?, has_sasl.then(|| client_login(property)).transpose()?))
+}

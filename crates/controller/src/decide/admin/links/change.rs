@@ -1,0 +1,110 @@
+use std::sync::Arc;
+
+use raftsman_metadata::{Link, LinkState, MetadataRecord, Mirror, NoteKind, Operation, Resource};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::{AlterLinkResponse, AlterNote, AlteredTopic};
+use raftsman_types::{Caller, ErrorCode, TopicId};
+
+use crate::decide::admin::call::Call;
+use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::partitions::assignment::MAX_PARTITIONS_PER_REQUEST;
+
+/// Keeps a response within the size of a message between nodes.
+const NOTES_MAX: usize = 10_000;
+
+pub(super) fn invalid(message: impl Into<String>) -> RequestError {
+    refusal(ErrorCode::InvalidRequest, message)
+}
+
+/// A decision about one link that is being made.
+pub(super) struct LinkChange<'a> {
+    pub call: &'a Call<'a>,
+    pub draft: Draft,
+    pub name: Arc<str>,
+    pub link: Link,
+    /// How many more partitions the request may create.
+    pub room: usize,
+    response: AlterLinkResponse,
+}
+
+impl<'a> LinkChange<'a> {
+    pub fn new(call: &'a Call<'a>, name: &str, link: Link) -> LinkChange<'a> {
+        let (draft, response) = (Draft::new(call.context.image), AlterLinkResponse::default());
+        LinkChange { call, draft, name: name.into(), link, room: MAX_PARTITIONS_PER_REQUEST, response }
+    }
+
+    /// Epochs start at the metadata version, so that a name that is used again does not repeat them.
+    pub fn epoch_after(&self, epoch: i64) -> i64 {
+        (epoch + 1).max(self.draft.next_version() as i64)
+    }
+
+    pub fn store_link(&mut self) {
+        if self.draft.image().links.get(&self.name).is_none_or(|stored| **stored != self.link) {
+            self.link.epoch = self.epoch_after(self.link.epoch);
+            self.draft
+                .push(MetadataRecord::SetLink { name: self.name.clone(), link: Some(Arc::new(self.link.clone())) });
+        }
+    }
+
+    pub fn store_mirror(&mut self, topic_id: TopicId, mirror: Mirror) {
+        if self.draft.image().mirrors.get(&topic_id).is_none_or(|stored| **stored != mirror) {
+            self.draft.push(MetadataRecord::SetMirror { topic_id, mirror: Arc::new(mirror) });
+        }
+    }
+
+    /// The state in which a topic starts to be copied.
+    pub fn first_state(&self) -> LinkState {
+        if self.link.state == LinkState::Promoting { LinkState::Promoting } else { LinkState::Following }
+    }
+
+    pub fn owner_may(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        let owner = Caller { address: self.link.owner_address, ..Caller::of(self.link.owner.clone()) };
+        Call { caller: &owner, ..*self.call }.permits(operation, resource)
+    }
+
+    /// Ends the switch of a whole link. A promotion also waits for a last search for new source topics.
+    pub fn close_if_done(&mut self, has_all_topics: bool) {
+        let closed = match self.link.state {
+            LinkState::Promoting if has_all_topics => LinkState::Promoted,
+            LinkState::FailingOver => LinkState::FailedOver,
+            _ => return,
+        };
+        if self.draft.image().mirrors_of(self.link.id).iter().all(|(_, mirror)| mirror.state.is_writable()) {
+            self.link.state = closed;
+            self.store_link();
+        }
+    }
+
+    pub fn note(&mut self, kind: NoteKind, subject: &str, message: String) {
+        if self.response.notes.len() < NOTES_MAX {
+            self.response.notes.push(AlterNote {
+                kind: kind.name().into(),
+                subject: Str::copy_from(subject),
+                message: message.into(),
+            });
+        }
+    }
+
+    /// Adds the named topics to the response, or all topics of the link.
+    pub fn report_topics(&mut self, names: &[Str]) {
+        for (topic, mirror) in self.draft.image().mirrors_of(self.link.id) {
+            if names.is_empty() || names.iter().any(|name| *name == *topic.name) {
+                self.response.topics.push(AlteredTopic {
+                    name: Str::copy_from(&topic.name),
+                    partitions: topic.partitions.len() as i32,
+                    state: mirror.state.name().into(),
+                    is_changed: self.call.context.image.mirrors.get(&topic.id) != Some(mirror),
+                });
+            }
+        }
+    }
+
+    pub fn finish(self, validate_only: bool) -> Decision<AlterLinkResponse> {
+        let mut decision = self.draft.finish(self.response);
+        decision.response.is_changed = !decision.entries.is_empty();
+        if validate_only {
+            decision.entries.clear();
+        }
+        decision
+    }
+}

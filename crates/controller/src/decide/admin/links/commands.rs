@@ -1,0 +1,165 @@
+//! What users ask for. A command that is rejected for one topic changes nothing.
+
+use std::sync::Arc;
+
+use raftsman_metadata::{
+    CopyFailure, Link, LinkAction, LinkSettings, LinkState, MetadataRecord, Mirror, Operation, Resource,
+    SourceProperties,
+};
+use raftsman_protocol::messages::alter_link::AlterLinkRequest;
+use raftsman_types::{ErrorCode, Uuid, listed, validate_topic_name};
+use rand::{Rng, RngExt};
+
+use super::change::{LinkChange, invalid};
+use crate::decide::admin::call::Call;
+use crate::decide::context::{RequestError, refusal};
+
+const LINKS_MAX: usize = 100;
+
+/// Enough for a bundle of CA certificates in PEM format.
+const SETTINGS_BYTES_MAX: usize = 1 << 20;
+
+/// The link that `create` asks for. All settings are replaced together, so that stored credentials
+/// are never sent to another address.
+pub(super) fn configure(
+    call: &Call<'_>,
+    request: &AlterLinkRequest,
+    existing: Option<&Arc<Link>>,
+    rng: &mut impl Rng,
+) -> Result<Link, RequestError> {
+    let (image, name, source) = (call.context.image, &request.name, &*request.sync.source_cluster_id);
+    if request.copies_quotas && !call.is_authorized(Operation::AlterConfigs, Resource::Cluster) {
+        let message = "Copying quotas requires the AlterConfigs permission on the cluster.";
+        return Err(refusal(ErrorCode::ClusterAuthorizationFailed, message));
+    }
+    for (topic, _) in existing.iter().flat_map(|link| image.mirrors_of(link.id)) {
+        authorize(call, Operation::Alter, &topic.name)?;
+    }
+    let texts = [&request.bootstrap_servers, &request.topic_pattern, &request.group_pattern];
+    let texts = request.properties.iter().flat_map(|it| [&it.key, &it.value]).chain(texts);
+    let problem = if validate_topic_name(name).is_err() {
+        format!("{name:?} is not a valid link name: use up to 249 ASCII letters, digits, '.', '_' and '-'.")
+    } else if image.cluster_id.as_deref() == Some(source) {
+        format!("{} has this cluster's ID, {source}: a cluster cannot be linked to itself.", request.bootstrap_servers)
+    } else if let Some(other) = existing.map(|link| &*link.source_cluster_id).filter(|id| *id != source) {
+        format!("The link {name} follows cluster {other}, not cluster {source}: choose another name.")
+    } else if existing.is_none() && image.links.len() >= LINKS_MAX {
+        format!("A cluster can have at most {LINKS_MAX} links: delete one first.")
+    } else if request.bytes_per_second < 0 {
+        "The rate limit must not be negative.".to_owned()
+    } else if request.copies_acls && !call.context.authorizer.is_configured() {
+        "ACLs cannot be copied, because this cluster has no authorizer: set authorizer.class.name.".to_owned()
+    } else if texts.map(|text| text.len() + 8).sum::<usize>() > SETTINGS_BYTES_MAX {
+        format!("The settings of a link can have at most {SETTINGS_BYTES_MAX} bytes.")
+    } else {
+        return Ok(Link {
+            id: existing.map_or_else(|| Uuid::from_random(rng.random()), |link| link.id),
+            epoch: existing.map_or(0, |link| link.epoch),
+            state: existing.map_or(LinkState::Following, |link| link.state),
+            source_cluster_id: source.into(),
+            owner: call.caller.principal.clone(),
+            owner_address: call.caller.address,
+            settings: settings(request),
+        });
+    };
+    Err(invalid(problem))
+}
+
+fn settings(request: &AlterLinkRequest) -> LinkSettings {
+    let mut properties = SourceProperties::default();
+    properties.0.extend(request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())));
+    LinkSettings {
+        bootstrap_servers: request.bootstrap_servers.to_string(),
+        properties,
+        topic_pattern: request.topic_pattern.to_string(),
+        group_pattern: request.group_pattern.to_string(),
+        skips_schemas: request.skips_schemas,
+        copies_acls: request.copies_acls,
+        copies_quotas: request.copies_quotas,
+        bytes_per_second: request.bytes_per_second,
+    }
+}
+
+/// The message omits the name, which the caller may not be allowed to see.
+fn authorize(call: &Call<'_>, operation: Operation, topic: &str) -> Result<(), RequestError> {
+    if call.is_authorized(operation, Resource::Topic(topic)) {
+        return Ok(());
+    }
+    let message = format!("This change requires the {operation:?} permission on every topic that it affects.");
+    Err(refusal(ErrorCode::TopicAuthorizationFailed, message))
+}
+
+impl LinkChange<'_> {
+    pub fn command(&mut self, action: LinkAction, request: &AlterLinkRequest) -> Result<(), RequestError> {
+        let image = self.call.context.image;
+        let mut chosen = if request.topics.is_empty() { image.mirrors_of(self.link.id) } else { Vec::new() };
+        for name in &request.topics {
+            authorize(self.call, Operation::Alter, name)?;
+            let found = image.topic_by_name(name).and_then(|topic| Some((topic, image.mirrors.get(&topic.id)?)));
+            let unknown = || invalid(format!("{name} is not a topic of the link {}.", self.name));
+            chosen.push(found.filter(|(_, mirror)| mirror.link_id == self.link.id).ok_or_else(unknown)?);
+        }
+        if action == LinkAction::Recopy && request.topics.is_empty() {
+            return Err(invalid("Name the topics to copy again with --topic."));
+        }
+        for (topic, mirror) in chosen {
+            authorize(self.call, Operation::Alter, &topic.name)?;
+            let changed = self.after(action, request.force, &topic.name, mirror)?;
+            self.store_mirror(topic.id, changed);
+            self.draft.may_split();
+        }
+        if request.topics.is_empty() {
+            self.link.state = self.link.state.after(action).unwrap_or(self.link.state);
+            self.store_link();
+            self.close_if_done(false);
+        }
+        self.report_topics(&request.topics);
+        Ok(())
+    }
+
+    fn after(&self, action: LinkAction, force: bool, topic: &str, before: &Mirror) -> Result<Mirror, RequestError> {
+        let reject =
+            |why: &str| invalid(format!("Cannot {} topic {topic}, so nothing was changed. {why}", action.name()));
+        let mut mirror = before.clone();
+        match (action, before.failures.values().next()) {
+            (LinkAction::Promote, Some(failure)) | (LinkAction::Recopy, Some(failure @ CopyFailure::SourceDeleted)) => {
+                return Err(reject(&failure.explain(&self.name, topic)));
+            }
+            (LinkAction::Recopy, _) if !self.call.context.settings.delete_topic => {
+                return Err(reject("Topic deletion is disabled: set delete.topic.enable=true on the controllers."));
+            }
+            (LinkAction::Recopy, _) => authorize(self.call, Operation::Delete, topic)?,
+            (LinkAction::Resume, _) if force => {
+                mirror.ignores_tombstones |= before.failures.values().any(|it| *it == CopyFailure::TombstonesMissed);
+            }
+            _ => {}
+        }
+        mirror.state =
+            before.state.after(action).ok_or_else(|| reject(&format!("Its state is {}.", before.state.name())))?;
+        if action != LinkAction::Pause {
+            mirror.failures.clear();
+        }
+        if mirror != *before {
+            mirror.epoch = self.epoch_after(before.epoch);
+        }
+        Ok(mirror)
+    }
+
+    pub fn delete(&mut self, request: &AlterLinkRequest) -> Result<(), RequestError> {
+        if !request.topics.is_empty() {
+            return Err(invalid("Only a whole link can be deleted. To detach a topic, promote it or fail it over."));
+        }
+        let mut mirrors = self.call.context.image.mirrors_of(self.link.id);
+        mirrors.retain(|(_, mirror)| !mirror.state.is_writable());
+        mirrors.iter().try_for_each(|(topic, _)| authorize(self.call, Operation::Alter, &topic.name))?;
+        if !mirrors.is_empty() {
+            let (name, topics) = (&self.name, listed(mirrors.iter().map(|(topic, _)| &topic.name), 5));
+            return Err(invalid(format!(
+                "The link {name} still has read-only topics: {topics}. Run `raftsman link promote {name}` or \
+                 `raftsman link failover {name}` first. Neither command changes the source cluster."
+            )));
+        }
+        self.draft.push(MetadataRecord::SetLink { name: self.name.clone(), link: None });
+        Ok(())
+    }
+}

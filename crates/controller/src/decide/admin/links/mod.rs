@@ -1,0 +1,78 @@
+//! Decides AlterLink: the `commands` of users, and what the link coordinator reports about the
+//! source's `topics`, its ACLs and quotas (`access`), and the `progress` of mirror topics.
+
+mod access;
+mod change;
+mod commands;
+mod progress;
+mod topics;
+
+use raftsman_metadata::{LinkAction, Operation, Resource, features};
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
+use raftsman_types::ErrorCode;
+use rand::Rng;
+
+use self::change::{LinkChange, invalid};
+use super::call::Call;
+use crate::decide::context::{Decision, RequestError, refusal};
+
+pub(super) fn alter_link(
+    call: &Call<'_>,
+    request: &AlterLinkRequest,
+    rng: &mut impl Rng,
+) -> Decision<AlterLinkResponse> {
+    decide(call, request, rng).unwrap_or_else(|RequestError { code, message }| {
+        Decision::unchanged(AlterLinkResponse {
+            error_code: code.code(),
+            error_message: Some(message.into()),
+            ..Default::default()
+        })
+    })
+}
+
+fn decide(
+    call: &Call<'_>,
+    request: &AlterLinkRequest,
+    rng: &mut impl Rng,
+) -> Result<Decision<AlterLinkResponse>, RequestError> {
+    let (image, name, sync) = (call.context.image, &request.name, &request.sync);
+    let action = LinkAction::from_name(&request.action);
+    let operation = if action == Some(LinkAction::Sync) { Operation::ClusterAction } else { Operation::Alter };
+    if !call.is_authorized(operation, Resource::Cluster) {
+        return Err(refusal(ErrorCode::ClusterAuthorizationFailed, Resource::Cluster.refusal_message()));
+    }
+    features::check_links(image).map_err(invalid)?;
+    let action = action.ok_or_else(|| invalid(format!("Unknown action {:?}.", request.action)))?;
+    let link = match (action, image.links.get(&**name)) {
+        (LinkAction::Create, existing) => commands::configure(call, request, existing, rng)?,
+        (_, Some(link)) => (**link).clone(),
+        (LinkAction::Delete, None) => return Ok(Decision::unchanged(AlterLinkResponse::default())),
+        (_, None) => {
+            let message = format!("The cluster link {name} does not exist. `raftsman link list` shows all links.");
+            return Err(refusal(ErrorCode::ResourceNotFound, message));
+        }
+    };
+    let mut change = LinkChange::new(call, name, link);
+    match action {
+        LinkAction::Sync
+            if (sync.link_epoch, &*sync.source_cluster_id) != (change.link.epoch, &*change.link.source_cluster_id) =>
+        {
+            return Err(refusal(ErrorCode::FencedLeaderEpoch, "The link has changed meanwhile."));
+        }
+        LinkAction::Create | LinkAction::Sync => {
+            change.store_link();
+            change.copy_access(sync, rng);
+            if action == LinkAction::Sync {
+                sync.updates.iter().for_each(|update| change.update(update, &sync.topics, rng));
+            }
+            sync.topics.iter().for_each(|topic| change.follow(topic, action == LinkAction::Create, rng));
+            change.close_if_done(sync.is_complete);
+            if action == LinkAction::Create {
+                change.report_topics(&[]);
+            }
+        }
+        LinkAction::Delete => change.delete(request)?,
+        _ => change.command(action, request)?,
+    }
+    Ok(change.finish(request.validate_only))
+}

@@ -1,0 +1,71 @@
+//! Records the link coordinator's progress. An update that is based on an old mirror epoch or leader
+//! epoch is ignored, and the coordinator's next round decides again.
+
+use raftsman_metadata::{
+    CopyFailure, LinkState, MetadataRecord, Mirror, MirrorEnd, NoteKind, PartitionChange, TopicImage,
+};
+use raftsman_protocol::messages::alter_link::{MirrorUpdate, SourceTopic, UpdatedEnd};
+use raftsman_types::{TopicId, WallTime};
+use rand::Rng;
+
+use super::change::LinkChange;
+
+impl LinkChange<'_> {
+    pub fn update(&mut self, update: &MirrorUpdate, sources: &[SourceTopic], rng: &mut impl Rng) {
+        let (image, topic_id) = (self.draft.image(), TopicId(update.topic_id));
+        let current =
+            image.read_only_mirror(topic_id).filter(|it| (it.link_id, it.epoch) == (self.link.id, update.mirror_epoch));
+        let (Some(topic), Some(mut mirror)) = (image.topic(topic_id).cloned(), current.map(|it| (**it).clone())) else {
+            return;
+        };
+        mirror.complete_at = mirror.complete_at.max(WallTime(update.complete_at_ms));
+        for failed in &update.failures {
+            match CopyFailure::from_code(failed.failure) {
+                Some(failure) => mirror.failures.insert(failed.partition, failure),
+                None => mirror.failures.remove(&failed.partition),
+            };
+        }
+        let is_proven = mirror.failures.is_empty() && are_of_current_leaders(&update.ends, &topic);
+        let next = LinkState::from_code(update.state).filter(|next| mirror.state.may_advance_to(*next));
+        match next.filter(|next| is_proven || *next == LinkState::Promoting) {
+            None => self.store_mirror(topic_id, mirror),
+            Some(_) if mirror.state == LinkState::Recopying => {
+                if let Some(source) = sources.iter().find(|source| source.name == *topic.name)
+                    && let Err(error) = self.create(source, Some(&topic), rng)
+                {
+                    self.note(NoteKind::Topic, &topic.name, error.message);
+                }
+            }
+            Some(next) => self.advance(&topic, mirror, next, &update.ends),
+        }
+        self.draft.may_split();
+    }
+
+    fn advance(&mut self, topic: &TopicImage, mut mirror: Mirror, next: LinkState, ends: &[UpdatedEnd]) {
+        let end = |it: &UpdatedEnd| MirrorEnd {
+            offset: it.end_offset,
+            source_offset: it.source_end_offset,
+            aborted_producers: it.open_transactions.clone(),
+        };
+        (mirror.state, mirror.epoch) = (next, self.epoch_after(mirror.epoch));
+        match next {
+            LinkState::Promoted | LinkState::Aborting => mirror.ends = ends.iter().map(end).collect(),
+            LinkState::Following => (mirror.state, mirror.ends) = (self.first_state(), Vec::new()),
+            _ => {}
+        }
+        self.store_mirror(topic.id, mirror);
+        for partition in topic.partitions.keys().copied().filter(|_| next.is_writable()) {
+            let change =
+                PartitionChange { topic_id: topic.id, partition, bump_leader_epoch: true, ..Default::default() };
+            self.draft.push(MetadataRecord::ChangePartition(change));
+        }
+    }
+}
+
+fn are_of_current_leaders(ends: &[UpdatedEnd], topic: &TopicImage) -> bool {
+    topic
+        .partitions
+        .values()
+        .map(|it| it.leader.and(Some(it.leader_epoch.0)))
+        .eq(ends.iter().map(|end| Some(end.leader_epoch)))
+}

@@ -1,0 +1,147 @@
+//! Creates mirror topics, and keeps their partition counts and settings equal to the source's.
+
+use std::collections::BTreeMap;
+
+use raftsman_metadata::{
+    ConfigResource, LinkState, Mirror, MirrorEnd, NoteKind, Operation, Resource, Settings, TopicImage,
+};
+use raftsman_protocol::messages::alter_link::SourceTopic;
+use raftsman_protocol::messages::create_partitions::CreatePartitionsTopic;
+use raftsman_protocol::messages::create_topics::CreatableTopic;
+use raftsman_settings::TopicConfig;
+use raftsman_types::{ErrorCode, TopicId, WallTime, is_internal_topic};
+use rand::Rng;
+
+use super::change::{LinkChange, invalid};
+use crate::decide::admin::{configs, create_partitions, create_topics};
+use crate::decide::context::{Draft, RequestError, refusal};
+use crate::decide::partitions::assignment::{MAX_PARTITIONS_PER_REQUEST, create};
+use crate::decide::partitions::deleted;
+use crate::decide::partitions::reassignment::remaining;
+
+impl LinkChange<'_> {
+    /// Only a user's `create` adopts topics, because adoption makes a writable topic read-only.
+    pub fn follow(&mut self, source: &SourceTopic, may_adopt: bool, rng: &mut impl Rng) {
+        let existing = self.draft.image().topic_by_name(&source.name).cloned();
+        let mirror = existing.as_ref().and_then(|topic| self.draft.image().mirrors.get(&topic.id)).cloned();
+        let is_returning = |topic: &TopicImage| {
+            may_adopt && topic.id.0 == source.promoted_from && mirror.as_ref().is_none_or(|it| it.state.is_writable())
+        };
+        let followed = match (&existing, mirror.as_ref().filter(|mirror| mirror.link_id == self.link.id)) {
+            (Some(topic), Some(mirror)) if mirror.state.follows() && mirror.has_source(TopicId(source.topic_id)) => {
+                self.align(topic, source, rng)
+            }
+            (_, Some(_)) => Ok(()),
+            _ if !self.link.state.copies() || is_internal_topic(&source.name) => Ok(()),
+            _ if !self.owner_may(Operation::Alter, Resource::Topic(&source.name)) => {
+                let message = format!(
+                    "{} created the link, and needs the Alter permission on this topic in this cluster.",
+                    self.link.owner
+                );
+                Err(refusal(ErrorCode::TopicAuthorizationFailed, message))
+            }
+            (Some(topic), None) if is_returning(topic) => {
+                self.adopt(topic, source);
+                Ok(())
+            }
+            (Some(_), None) => {
+                let message = "This cluster already has a topic of this name. If you delete it, the link copies the source's topic.";
+                Err(refusal(ErrorCode::TopicAlreadyExists, message))
+            }
+            (None, None) => self.create(source, None, rng),
+        };
+        if let Err(error) = followed {
+            let kind = match error.code {
+                ErrorCode::TopicAuthorizationFailed => NoteKind::Permission,
+                ErrorCode::TopicAlreadyExists => NoteKind::NameTaken,
+                _ => NoteKind::Topic,
+            };
+            self.note(kind, &source.name, error.message);
+        }
+        self.draft.may_split();
+    }
+
+    fn new_mirror(&self, source: &SourceTopic, replaced: Option<&TopicImage>) -> Mirror {
+        let earlier = replaced.and_then(|topic| self.draft.image().mirrors.get(&topic.id));
+        Mirror {
+            link: self.name.clone(),
+            link_id: self.link.id,
+            source_topic_id: TopicId(source.topic_id),
+            state: self.first_state(),
+            epoch: self.epoch_after(earlier.map_or(0, |mirror| mirror.epoch)),
+            failures: BTreeMap::new(),
+            complete_at: self.call.context.wall_time,
+            ignores_tombstones: false,
+            ends: Vec::new(),
+        }
+    }
+
+    fn adopt(&mut self, topic: &TopicImage, source: &SourceTopic) {
+        let end = |offset: &i64| MirrorEnd { offset: *offset, source_offset: -1, aborted_producers: Vec::new() };
+        let (ends, complete_at) = (source.promoted_ends.iter().map(end).collect(), WallTime(source.promoted_ms));
+        self.store_mirror(
+            topic.id,
+            Mirror { state: LinkState::Adopting, ends, complete_at, ..self.new_mirror(source, Some(topic)) },
+        );
+    }
+
+    /// Creates an empty mirror topic. A `replaced` copy is deleted in the same entry, so that no
+    /// client can take the name in between.
+    pub fn create(
+        &mut self,
+        source: &SourceTopic,
+        replaced: Option<&TopicImage>,
+        rng: &mut impl Rng,
+    ) -> Result<(), RequestError> {
+        let (context, settings, mirror) =
+            (self.call.context, self.settings(source)?, self.new_mirror(source, replaced));
+        let mut without_old = Draft::new(self.draft.image());
+        replaced.iter().for_each(|old| deleted::delete(context, &mut without_old, old));
+        let wanted = CreatableTopic {
+            name: source.name.clone(),
+            num_partitions: source.partitions.clamp(0, MAX_PARTITIONS_PER_REQUEST as i32),
+            replication_factor: replaced.and_then(|old| old.partition(0)).map_or(-1, |it| remaining(it).len() as i16),
+            ..Default::default()
+        };
+        let plan = create_topics::plan(context, without_old.image(), &wanted, &mut self.room, rng)?;
+        replaced.iter().for_each(|old| deleted::delete(context, &mut self.draft, old));
+        let topic_id = create_topics::new_topic_id(self.draft.image(), rng);
+        create_topics::add_topic(&mut self.draft, &(&source.name).into(), topic_id, settings);
+        self.store_mirror(topic_id, mirror);
+        for (partition, replicas) in (0..).zip(plan.replicas) {
+            create(&mut self.draft, topic_id, &source.name, partition, replicas);
+        }
+        Ok(())
+    }
+
+    fn align(&mut self, topic: &TopicImage, source: &SourceTopic, rng: &mut impl Rng) -> Result<(), RequestError> {
+        let present = topic.partitions.len() as i32;
+        if source.partitions > present {
+            let count = source.partitions.min(present + MAX_PARTITIONS_PER_REQUEST as i32);
+            let wanted = CreatePartitionsTopic { name: source.name.clone(), count, assignments: None };
+            let (_, added) = create_partitions::plan(self.draft.image(), &wanted, &mut self.room, rng)?;
+            for (partition, replicas) in (present..).zip(added) {
+                create(&mut self.draft, topic.id, &topic.name, partition, replicas);
+            }
+        }
+        let (settings, resource) = (self.settings(source)?, ConfigResource::topic(topic.name.clone()));
+        self.draft.as_one_entry(|draft| configs::carry_out(self.call.context, draft, &resource, &settings));
+        Ok(())
+    }
+
+    /// The source's settings, together with the local settings of an existing topic.
+    fn settings(&self, source: &SourceTopic) -> Result<Settings, RequestError> {
+        let image = self.draft.image();
+        let stored = image.configs.get(&ConfigResource::topic(&*source.name));
+        let mut settings = stored.map(|stored| (**stored).clone()).unwrap_or_default();
+        settings.retain(|key, _| !Mirror::follows_setting(key));
+        let rejected = |error| invalid(format!("The source's settings are not valid in this cluster: {error}"));
+        for config in source.configs.iter().filter(|config| Mirror::follows_setting(&config.key)) {
+            TopicConfig::validate(&config.key, &config.value).map_err(rejected)?;
+            settings.insert((&config.key).into(), (&config.value).into());
+        }
+        image.check_topic_settings(&settings, &self.call.context.settings.file).map_err(rejected)?;
+        configs::check_size(settings.iter().map(|(key, value)| (&**key, &**value)))?;
+        Ok(settings)
+    }
+}

@@ -1,0 +1,238 @@
+//! AlterLink, and what other requests may do to mirror topics.
+
+use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Reply};
+use raftsman_metadata::LinkState::{
+    Aborting, Adopting, FailedOver, FailingOver, Following, Promoted, Promoting, Recopying, Sealing,
+};
+use raftsman_metadata::{
+    Acl, Authorizer, AuthorizerSettings, ConfigResource, CopyFailure, LinkState, MetadataEntry, MetadataImage,
+    MetadataRecord, Mirror, Operation, Resource, features,
+};
+use raftsman_protocol::messages::alter_link::{
+    AlterLinkRequest, AlterLinkResponse, LinkProperty, LinkSync, MirrorUpdate, SourceAcl, SourceConfig, SourceTopic,
+    UpdatedEnd, UpdatedFailure,
+};
+use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
+use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
+use raftsman_protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
+use raftsman_rpc::metadata::Batch;
+use raftsman_types::Uuid;
+
+use crate::support::{World, new_topic, text};
+
+fn source(name: &'static str, partitions: i32) -> SourceTopic {
+    let configs = vec![SourceConfig { key: "retention.ms".into(), value: partitions.to_string().into() }];
+    SourceTopic { name: name.into(), topic_id: Uuid([9; 16]), partitions, configs, ..Default::default() }
+}
+
+pub fn request(action: &'static str, topics: &[&'static str]) -> AlterLinkRequest {
+    AlterLinkRequest {
+        name: "old".into(),
+        action: action.into(),
+        topics: topics.iter().map(|name| (*name).into()).collect(),
+        properties: vec![LinkProperty { key: "sasl.jaas.config".into(), value: "hunter2".into() }],
+        sync: LinkSync { source_cluster_id: "source".into(), topics: vec![source("orders", 1)], ..Default::default() },
+        ..Default::default()
+    }
+}
+
+/// Also checks that the records survive the metadata log and a snapshot.
+fn send(world: &mut World, request: AlterLinkRequest) -> AlterLinkResponse {
+    let outcome = world.run(&world.forwarded(0, KafkaRequest::AlterLink(request)));
+    assert!(!format!("{outcome:?}").contains("hunter2"));
+    let entry = MetadataEntry { base_version: 1, records: outcome.records().cloned().collect() };
+    assert_eq!(MetadataEntry::try_from(&Batch::from(&entry)).unwrap(), entry);
+    let restored = MetadataImage::from_snapshot(0, world.image.to_records());
+    assert_eq!((&restored.links, &restored.mirrors), (&world.image.links, &world.image.mirrors));
+    let Reply::Forwarded(Ok(KafkaResponse::AlterLink(response))) = outcome.reply else { panic!("{outcome:?}") };
+    response
+}
+
+fn rejection(world: &mut World, request: AlterLinkRequest) -> String {
+    let version = world.image.version;
+    let message = send(world, request).error_message.unwrap();
+    assert_eq!(world.image.version, version);
+    message.into()
+}
+
+fn sync(world: &mut World, change: impl FnOnce(&mut LinkSync)) -> AlterLinkResponse {
+    let mut request = request("sync", &[]);
+    request.sync.link_epoch = world.image.links["old"].epoch;
+    change(&mut request.sync);
+    send(world, request)
+}
+
+fn unlinked() -> World {
+    let mut world = World::new(ClusterSettings { deleted_topic_retention_ms: 1000, ..ClusterSettings::default() });
+    world.start(1);
+    world
+}
+
+fn linked() -> World {
+    let mut world = unlinked();
+    assert_eq!(send(&mut world, request("create", &[])).topics.len(), 1);
+    world
+}
+
+fn mirror(world: &World) -> &Mirror {
+    &world.image.mirrors[&world.at("orders", 0).topic_id]
+}
+
+/// Reports progress as the link coordinator does, and returns the resulting state.
+fn advance(world: &mut World, state: LinkState, change: fn(&mut MirrorUpdate)) -> LinkState {
+    let leader_epoch = world.partition("orders", 0).leader_epoch.0;
+    let ends = vec![UpdatedEnd { leader_epoch, end_offset: 7, source_end_offset: 9, open_transactions: vec![3] }];
+    let (topic_id, mirror_epoch) = (world.at("orders", 0).topic_id.0, mirror(world).epoch);
+    let mut update = MirrorUpdate { topic_id, mirror_epoch, state: state.code(), ends, ..Default::default() };
+    change(&mut update);
+    sync(world, |sync| sync.updates.push(update));
+    mirror(world).state
+}
+
+#[test]
+fn commands_have_dry_runs_and_can_be_repeated() {
+    let world = &mut unlinked();
+    for action in ["create", "pause", "resume", "promote", "failover"] {
+        let version = world.image.version;
+        let dry = send(world, AlterLinkRequest { validate_only: true, ..request(action, &[]) });
+        assert!(dry.is_changed && world.image.version == version, "{action}");
+        assert_eq!(send(world, request(action, &[])), dry);
+        let again = send(world, request(action, &[]));
+        assert_eq!((again.error_code, again.is_changed), (0, false), "{action}");
+    }
+}
+
+#[test]
+fn a_link_needs_the_feature_level_and_one_other_cluster() {
+    let world = &mut linked();
+    for (cluster, words) in [("cluster", "itself"), ("third", "follows cluster source")] {
+        let mut create = request("create", &[]);
+        create.sync.source_cluster_id = cluster.into();
+        assert!(rejection(world, create).contains(words));
+    }
+    world.image.features.insert(features::RAFTSMAN_METADATA_VERSION.into(), 2);
+    assert!(rejection(world, request("create", &[])).contains("raftsman.metadata.version=3"));
+}
+
+#[test]
+fn a_promotion_needs_current_reports_of_all_leaders() {
+    let world = &mut linked();
+    send(world, request("promote", &[]));
+    assert_eq!(advance(world, Promoted, |_| ()), Promoting);
+    assert_eq!(advance(world, Sealing, |_| ()), Sealing);
+    assert_eq!(advance(world, Promoted, |update| update.mirror_epoch -= 1), Sealing);
+    assert_eq!(advance(world, Promoted, |update| update.ends[0].leader_epoch += 1), Sealing);
+    assert_eq!(advance(world, Promoted, |update| update.ends.clear()), Sealing);
+    assert_eq!(advance(world, Promoted, |_| ()), Promoted);
+    assert_eq!((mirror(world).ends[0].offset, world.partition("orders", 0).leader_epoch.0), (7, 1));
+
+    sync(world, |sync| (sync.is_complete, sync.topics) = (true, vec![source("orders", 5), source("late", 1)]));
+    assert_eq!(world.image.topic_by_name("orders").unwrap().partitions.len(), 1);
+    assert_eq!(world.image.mirrors[&world.at("late", 0).topic_id].state, Promoting);
+    assert_eq!(world.image.links["old"].state, Promoting);
+}
+
+#[test]
+fn a_failover_cannot_be_cancelled_and_keeps_its_report() {
+    let world = &mut linked();
+    assert!(rejection(world, request("delete", &[])).contains("read-only topics: orders"));
+    send(world, request("failover", &[]));
+    send(world, request("resume", &[]));
+    assert_eq!(advance(world, FailedOver, |_| ()), FailingOver);
+    assert_eq!(advance(world, Aborting, |_| ()), Aborting);
+    assert_eq!(advance(world, FailedOver, |update| update.ends[0].open_transactions.clear()), FailedOver);
+    assert_eq!(world.image.links["old"].state, FailedOver);
+    assert!(send(world, request("delete", &[])).is_changed);
+    assert_eq!(mirror(world).ends[0].aborted_producers, [3]);
+}
+
+#[test]
+fn a_recopy_keeps_the_failed_copy_as_a_deleted_topic() {
+    let world = &mut linked();
+    let old = world.at("orders", 0).topic_id;
+    advance(world, Following, |update| {
+        update.failures.push(UpdatedFailure { partition: 0, failure: CopyFailure::Diverged.code() })
+    });
+    assert!(rejection(world, request("promote", &[])).contains("raftsman link recopy old --topic orders"));
+    send(world, request("recopy", &["orders"]));
+    assert_eq!(mirror(world).state, Recopying);
+    assert_eq!(advance(world, Following, |_| ()), Following);
+    assert!(world.at("orders", 0).topic_id != old && world.image.deleted_topics.contains_key(&old));
+}
+
+#[test]
+fn only_the_link_changes_a_mirror_topic() {
+    let world = &mut linked();
+    let set = |key: &'static str| {
+        let configs = vec![AlterableConfig { name: key.into(), config_operation: 0, value: Some("9".into()) }];
+        let resources = vec![AlterConfigsResource { resource_type: 2, resource_name: "orders".into(), configs }];
+        KafkaRequest::IncrementalAlterConfigs(IncrementalAlterConfigsRequest { resources, validate_only: false })
+    };
+    let topics = vec![CreatePartitionsTopic { name: "orders".into(), count: 3, assignments: None }];
+    let grow = KafkaRequest::CreatePartitions(CreatePartitionsRequest { topics, ..Default::default() });
+    let delete =
+        KafkaRequest::DeleteTopics(DeleteTopicsRequest { topic_names: vec!["orders".into()], ..Default::default() });
+    for request in [set("retention.ms"), grow, delete] {
+        let outcome = world.run(&world.forwarded(1, request));
+        assert!(outcome.entries.is_empty() && text::reply(&outcome.reply)[0].contains("link old"), "{outcome:?}");
+    }
+    world.run(&world.forwarded(1, set("flush.ms")));
+    sync(world, |sync| sync.topics = vec![source("orders", 2)]);
+    sync(world, |sync| sync.topics = vec![SourceTopic { topic_id: Uuid([8; 16]), ..source("orders", 3) }]);
+    assert_eq!(world.image.topic_by_name("orders").unwrap().partitions.len(), 2);
+    let value = |key| &**world.image.config(&ConfigResource::topic("orders"), key).unwrap();
+    assert_eq!((value("retention.ms"), value("flush.ms")), ("2", "9"));
+}
+
+#[test]
+fn only_create_adopts_a_topic_and_only_the_one_that_was_promoted() {
+    let world = &mut unlinked();
+    world.run(&world.create_topic(new_topic("orders", 1, 1, &[]), false));
+    assert_eq!(send(world, request("create", &[])).notes[0].kind, "name-taken");
+    let mut create = request("create", &[]);
+    create.sync.topics[0].promoted_from = world.at("orders", 0).topic_id.0;
+    assert!(!sync(world, |sync| sync.topics.clone_from(&create.sync.topics)).is_changed);
+    send(world, create);
+    assert_eq!(mirror(world).state, Adopting);
+}
+
+#[test]
+fn topics_need_their_own_permissions() {
+    let world = &mut linked();
+    world.authorizer = Authorizer::standard(AuthorizerSettings::default());
+    world.image.allow_all_but("alice", &[(Operation::Delete, Resource::Topic("orders"))]);
+    assert!(rejection(world, request("recopy", &["orders"])).contains("Delete permission"));
+    world.image.allow_all_but("alice", &["orders", "secret"].map(|name| (Operation::Alter, Resource::Topic(name))));
+    for action in ["create", "pause", "resume", "promote", "failover", "delete"] {
+        assert!(rejection(world, request(action, &[])).contains("Alter permission"), "{action}");
+    }
+    let response = sync(world, |sync| sync.topics = vec![source("secret", 1)]);
+    assert!(!response.is_changed && response.notes[0].kind == "permission");
+}
+
+#[test]
+fn a_link_deletes_only_the_acls_that_it_has_added() {
+    let world = &mut unlinked();
+    world.authorizer = Authorizer::standard(AuthorizerSettings::default());
+    world.image.allow_all_but("alice", &[]);
+    let [local, copied] = ["local", "copied"].map(|name| Acl::allow("bob", Operation::Read, Resource::Topic(name)));
+    world.image.replay_record(&MetadataRecord::CreateAcl { id: Uuid([77; 16]), acl: local.clone().into() });
+    let before = world.image.acls.len();
+    send(world, AlterLinkRequest { copies_acls: true, ..request("create", &[]) });
+    let acls = [(2, "local"), (2, "copied"), (4, "kafka-cluster")].map(|(resource_type, name)| SourceAcl {
+        resource_type,
+        resource_name: name.into(),
+        pattern_type: 3,
+        principal: "User:bob".into(),
+        host: "*".into(),
+        operation: 3,
+        permission_type: 3,
+    });
+    sync(world, |sync| sync.acls = Some(acls.into()));
+    sync(world, |sync| sync.acls = None);
+    assert!(world.image.acls.contains(&copied) && world.image.acls.len() == before + 1);
+    sync(world, |sync| sync.acls = Some(Vec::new()));
+    assert!(world.image.acls.contains(&local) && world.image.acls.len() == before);
+}

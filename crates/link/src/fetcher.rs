@@ -1,0 +1,353 @@
+//! Drives the copies of all partitions that one source broker leads, with one request at a time.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_client::{ClientError, ClientOptions, Connection, OffsetAt};
+use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
+use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+use raftsman_protocol::{Records, Str};
+use raftsman_records::BatchHeader;
+use raftsman_replica::{AppendError, FetchRead, HeldWakes, Isolation, MirrorChange, MirrorLog};
+use raftsman_types::{Offset, TopicIdPartition, Uuid};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use crate::rules::batches::read_batches;
+use crate::rules::copy::{CopyEvent, CopyRequest, Now};
+use crate::running::{RunningLink, blocking};
+use crate::source::source_error;
+
+/// The first version of Fetch that names topics by ID, and so cannot read a recreated topic.
+const FETCH_BY_ID: i16 = 13;
+const LIST_OFFSETS_VERSION: i16 = 7;
+
+const RESPONSE_BYTES: i64 = 4 << 20;
+const IDLE_WAIT: Duration = Duration::from_millis(500);
+
+/// The wait while a promotion runs, or while a partition is left out of the requests.
+const SHORT_WAIT: Duration = Duration::from_millis(100);
+
+/// The source reads every partition of a request, so small responses are spaced by this much per partition.
+const LINGER_PER_PARTITION: Duration = Duration::from_micros(100);
+const LINGER_MIN: Duration = Duration::from_millis(10);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SourceBroker {
+    pub id: i32,
+    pub host: String,
+    pub port: u16,
+}
+
+/// A partition in a request.
+#[derive(Clone)]
+struct Requested {
+    at: TopicIdPartition,
+    topic: Str,
+    source_topic_id: Uuid,
+    source_epoch: i32,
+    generation: u64,
+    log: MirrorLog,
+    request: CopyRequest,
+}
+
+enum Response {
+    Bounds(Offset, Offset),
+    Fetched(Now, PartitionData),
+    Error(String),
+}
+
+pub(crate) struct Fetcher {
+    link: Arc<RunningLink>,
+    broker: SourceBroker,
+    options: ClientOptions,
+    connection: Option<Connection>,
+    /// The next request starts with this partition, for which the last response had no room.
+    first: Option<TopicIdPartition>,
+}
+
+impl Fetcher {
+    pub fn new(link: Arc<RunningLink>, broker: SourceBroker, options: ClientOptions) -> Fetcher {
+        Fetcher { link, broker, options, connection: None, first: None }
+    }
+
+    pub async fn run(mut self) {
+        loop {
+            let allowed_at = *self.link.next_fetch.lock();
+            if allowed_at > Instant::now() {
+                sleep_until(allowed_at).await;
+            }
+            let (unchecked, _) = self.plan(true);
+            self.round(unchecked, Duration::ZERO).await;
+            let (began, (fetched, wait)) = (Instant::now(), self.plan(false));
+            let linger = (LINGER_PER_PARTITION * fetched.len() as u32).clamp(LINGER_MIN, IDLE_WAIT);
+            if fetched.is_empty() {
+                sleep(SHORT_WAIT).await;
+            } else if self.round(fetched, wait).await < self.response_bytes() as usize / 16 {
+                sleep_until(began + linger).await;
+            }
+        }
+    }
+
+    fn response_bytes(&self) -> i32 {
+        match self.link.link.settings.bytes_per_second {
+            0 => RESPONSE_BYTES as i32,
+            rate => (rate / 4).clamp(1024, RESPONSE_BYTES) as i32,
+        }
+    }
+
+    /// The partitions that need their bounds, or else a fetch, and how long the source may wait for records.
+    fn plan(&self, bounds: bool) -> (Vec<Requested>, Duration) {
+        let (link, now) = (&self.link, self.link.now().monotonic);
+        let is_mine = |broker| broker == self.broker.id;
+        let partitions = link.partitions.lock();
+        let mine: Vec<_> = partitions
+            .iter()
+            .filter(|(_, led)| led.copy.leader().is_some_and(|it| is_mine(it.broker)))
+            .map(|(at, _)| *at)
+            .collect();
+        drop(partitions);
+        let (mut planned, mut is_urgent) = (Vec::new(), false);
+        planned.extend(mine.iter().filter_map(|at| {
+            let log = link.host.replicas.mirror_log(*at)?;
+            let partitions = link.partitions.lock();
+            let led = partitions.get(at)?;
+            is_urgent |= led.copy.state().is_promoting();
+            Some(Requested {
+                request: led.copy.next_request(now, &log).filter(|it| (*it == CopyRequest::Bounds) == bounds)?,
+                source_epoch: led.copy.leader().filter(|it| is_mine(it.broker))?.epoch,
+                at: *at,
+                topic: led.topic.clone(),
+                source_topic_id: led.source_topic_id.0,
+                generation: led.copy.generation(),
+                log,
+            })
+        }));
+        let served = planned.partition_point(|it| Some(it.at) < self.first);
+        planned.rotate_left(served);
+        let wait = if is_urgent || planned.len() < mine.len() { SHORT_WAIT } else { IDLE_WAIT };
+        (planned, wait)
+    }
+
+    /// Sends the request and applies the response. Returns the size of its records.
+    async fn round(&mut self, requested: Vec<Requested>, wait: Duration) -> usize {
+        if requested.is_empty() {
+            return 0;
+        }
+        let responses = self.ask(&requested, wait).await.map_err(|error| self.disconnected(&error)).unwrap_or_default();
+        let (mut bytes, mut served, mut starved) = (0, Vec::new(), None);
+        for (partition, response) in &responses {
+            let (Response::Fetched(_, data), CopyRequest::Fetch(offset)) = (response, partition.request) else {
+                continue;
+            };
+            let size = data.records.as_ref().map_or(0, Records::len);
+            if bytes > 0
+                && data.high_watermark > offset
+                && (size == 0 || bytes + size >= self.response_bytes() as usize)
+            {
+                starved.get_or_insert(partition.at);
+            }
+            bytes += size;
+            served.extend((size > 0).then_some((partition.at, partition.log)));
+        }
+        self.first = starved.or(self.first);
+        if let rate @ 1.. = self.link.link.settings.bytes_per_second {
+            let mut next_fetch = self.link.next_fetch.lock();
+            *next_fetch =
+                next_fetch.max(Instant::now() - SHORT_WAIT) + Duration::from_secs_f64(bytes as f64 / rate as f64);
+        }
+        let link = self.link.clone();
+        blocking(move || {
+            let _held = HeldWakes::begin();
+            responses.into_iter().for_each(|(partition, response)| apply(&link, &partition, response));
+        })
+        .await;
+        // The previous append has to be committed before the next fetch. A slow partition is left out of that fetch.
+        let deadline = Instant::now() + SHORT_WAIT;
+        for (at, log) in served.into_iter().filter(|(_, log)| log.high_watermark < log.end) {
+            let _is_left_out = self.link.host.replicas.committed(at, log.leader_epoch, log.end - 1, deadline).await;
+        }
+        bytes
+    }
+
+    fn disconnected(&self, error: &ClientError) {
+        let now = self.link.now().monotonic;
+        for led in self.link.partitions.lock().values_mut() {
+            if led.copy.leader().is_some_and(|leader| leader.broker == self.broker.id) {
+                led.copy.back_off(now, error.to_string());
+            }
+        }
+        self.link.needs_lookup.notify_one();
+    }
+
+    async fn ask(
+        &mut self,
+        requested: &[Requested],
+        wait: Duration,
+    ) -> Result<Vec<(Requested, Response)>, ClientError> {
+        let is_bounds = requested.iter().all(|it| it.request == CopyRequest::Bounds);
+        // A closed connection fails the request, so that all partitions are compared after a restart of the source.
+        let connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => Connection::open(&self.broker.host, self.broker.port, &self.options).await?,
+        };
+        let responses = if is_bounds {
+            bounds(&connection, requested).await?
+        } else {
+            self.fetch(&connection, requested, wait).await?
+        };
+        self.connection = Some(connection);
+        Ok(responses)
+    }
+
+    async fn fetch(
+        &self,
+        connection: &Connection,
+        requested: &[Requested],
+        wait: Duration,
+    ) -> Result<Vec<(Requested, Response)>, ClientError> {
+        let has_ids = requested.iter().all(|it| !it.source_topic_id.is_zero());
+        let version = connection.version_of::<FetchRequest>(FETCH_BY_ID - i16::from(!has_ids))?;
+        let (max_bytes, sent) = (self.response_bytes(), self.link.now());
+        let partition = |it: &Requested| FetchPartition {
+            partition: it.at.partition,
+            current_leader_epoch: it.source_epoch,
+            fetch_offset: if let CopyRequest::Fetch(offset) = it.request { offset } else { it.log.end },
+            partition_max_bytes: max_bytes,
+            ..Default::default()
+        };
+        let topics = by_topic(requested).map(|all| FetchTopic {
+            topic_id: all[0].source_topic_id,
+            topic: all[0].topic.clone(),
+            partitions: all.iter().map(partition).collect(),
+        });
+        let request = FetchRequest {
+            max_wait_ms: wait.as_millis() as i32,
+            min_bytes: 1,
+            max_bytes,
+            topics: topics.collect(),
+            ..Default::default()
+        };
+        let response = connection.request_slow(&request, version, self.options.request_timeout + wait).await?;
+        if response.error_code != 0 {
+            return Err(ClientError::Connection {
+                address: connection.address().to_owned(),
+                cause: source_error(response.error_code),
+            });
+        }
+        let key = |name: &Str, id: Uuid, index: i32| {
+            if version < FETCH_BY_ID { (name.clone(), Uuid::ZERO, index) } else { (Str::default(), id, index) }
+        };
+        let mut received = BTreeMap::new();
+        for topic in response.responses {
+            received.extend(
+                topic.partitions.into_iter().map(|it| (key(&topic.topic, topic.topic_id, it.partition_index), it)),
+            );
+        }
+        // A throttled response has no partitions.
+        let response_to = |it: &Requested| {
+            Some((
+                it.clone(),
+                Response::Fetched(sent, received.remove(&key(&it.topic, it.source_topic_id, it.at.partition))?),
+            ))
+        };
+        Ok(requested.iter().filter_map(response_to).collect())
+    }
+}
+
+fn by_topic(requested: &[Requested]) -> impl Iterator<Item = &[Requested]> {
+    requested.chunk_by(|a, b| a.at.topic_id == b.at.topic_id)
+}
+
+async fn bounds(connection: &Connection, requested: &[Requested]) -> Result<Vec<(Requested, Response)>, ClientError> {
+    let mut received = BTreeMap::new();
+    let timestamps = [OffsetAt::Earliest, OffsetAt::Latest].map(|at| at.timestamp());
+    for timestamp in timestamps {
+        let partition = |it: &Requested| ListOffsetsPartition {
+            partition_index: it.at.partition,
+            current_leader_epoch: it.source_epoch,
+            timestamp,
+            ..Default::default()
+        };
+        let topics = by_topic(requested)
+            .map(|all| ListOffsetsTopic { name: all[0].topic.clone(), partitions: all.iter().map(partition).collect() })
+            .collect();
+        let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
+        for topic in connection.request(&request, LIST_OFFSETS_VERSION).await?.topics {
+            received.extend(
+                topic
+                    .partitions
+                    .iter()
+                    .map(|it| ((topic.name.clone(), it.partition_index, timestamp), (it.error_code, it.offset))),
+            );
+        }
+    }
+    let response_to = |it: &Requested| match timestamps
+        .map(|timestamp| received.get(&(it.topic.clone(), it.at.partition, timestamp)).copied())
+    {
+        [Some((0, start @ 0..)), Some((0, end))] if end >= start => Response::Bounds(start, end),
+        [Some((code, _)), _] | [_, Some((code, _))] if code != 0 => Response::Error(source_error(code)),
+        _ => Response::Error("the source did not report the partition's offsets".to_owned()),
+    };
+    Ok(requested.iter().map(|it| (it.clone(), response_to(it))).collect())
+}
+
+/// Steps a partition's state machine and carries out its changes. May block on the disk.
+fn apply(link: &RunningLink, partition: &Requested, response: Response) {
+    let event = match response {
+        Response::Error(error) => Err(error),
+        Response::Bounds(start, end) => last_batch(link, partition).map(|last| CopyEvent::Bounds { start, end, last }),
+        Response::Fetched(_, data) if data.error_code != 0 => Err(source_error(data.error_code)),
+        Response::Fetched(sent, data) => read_batches(data.records.map(Records::into_contiguous).unwrap_or_default())
+            .map(|batches| CopyEvent::Fetched { sent, start: data.log_start_offset, end: data.high_watermark, batches })
+            .map_err(|error| format!("the source sent a corrupt batch: {error}")),
+    };
+    let event = event.inspect_err(|_| link.needs_lookup.notify_one()).unwrap_or_else(CopyEvent::Error);
+    for change in step(link, partition, event) {
+        match (link.host.replicas.change_mirror(partition.at, partition.log, &change), change) {
+            (Ok(()), MirrorChange::Append(batches)) => {
+                link.copied_bytes.add(batches.iter().map(|it| it.size_in_bytes() as u64).sum())
+            }
+            // The state machine is about to get the metadata that the replica already has.
+            (Ok(()) | Err(AppendError::NotLeaderOrFollower), _) => {}
+            (Err(error), _) => drop(step(link, partition, CopyEvent::Error(format!("cannot write the copy: {error}")))),
+        }
+    }
+}
+
+fn step(link: &RunningLink, partition: &Requested, event: CopyEvent) -> Vec<MirrorChange> {
+    let mut partitions = link.partitions.lock();
+    let copy = partitions.get_mut(&partition.at).map(|led| &mut led.copy);
+    let Some(copy) = copy.filter(|copy| copy.expects(partition.generation, &partition.log)) else { return Vec::new() };
+    let changes = copy.step(link.now(), &partition.log, event);
+    if let Some(failure) = copy.failure() {
+        let Requested { topic, at, log, .. } = partition;
+        let (state, remedy) = (failure.name(), failure.explain(&link.name, topic));
+        tracing::error!(link = %link.name, "copying {topic}-{} has stopped at offset {} ({state}): {remedy}", at.partition, log.end);
+    }
+    changes
+}
+
+/// `None` if the log has no batch with its last offset.
+fn last_batch(link: &RunningLink, partition: &Requested) -> Result<Option<BatchHeader>, String> {
+    let log = &partition.log;
+    if log.start == log.end {
+        return Ok(None);
+    }
+    let read = FetchRead {
+        fetch_offset: log.end - 1,
+        current_leader_epoch: Some(log.leader_epoch),
+        last_fetched_epoch: None,
+        max_bytes: 1,
+        at_least_one: true,
+        isolation: Isolation::ReadUncommitted,
+        allows_follower: false,
+    };
+    match link.host.replicas.fetch(partition.at, read) {
+        Ok(fetched) if fetched.is_pending => Err("loading the copy's last batch from object storage".to_owned()),
+        Ok(fetched) => {
+            fetched.chunks.first().map(|bytes| BatchHeader::parse(bytes)).transpose().map_err(|error| error.to_string())
+        }
+        Err(error) => Err(format!("cannot read the copy's last batch: {error}")),
+    }
+}

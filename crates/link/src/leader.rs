@@ -1,0 +1,204 @@
+//! The two tasks with which a broker keeps track of the mirror partitions that it leads. They are
+//! separate, so that a failover never waits for the source cluster.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_metadata::MetadataImage;
+use raftsman_net::runtime::boxed;
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::metadata::{MetadataResponse, MetadataResponseTopic};
+use raftsman_replica::MirrorChange;
+use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{sleep, timeout};
+
+use crate::fetcher::{Fetcher, SourceBroker};
+use crate::rules::copy::{CopyView, PartitionCopy, SourceLeader};
+use crate::rules::topics::{is_compacted, tombstone_retention_ms};
+use crate::running::{LedPartition, RunningLink, blocking};
+use crate::source::{Source, source_error};
+
+/// The shortest time between two passes over the metadata.
+const IMAGE_BACKOFF: Duration = Duration::from_millis(20);
+const RETRY_BACKOFF: Duration = Duration::from_millis(250);
+const RECONNECT_BACKOFF: Duration = Duration::from_secs(1);
+const METADATA_MAX_AGE: Duration = Duration::from_secs(30);
+
+/// Applies this cluster's metadata, and aborts open transactions where it says so.
+pub(crate) async fn follow_metadata(link: Arc<RunningLink>) {
+    let mut images = link.host.images.clone();
+    loop {
+        let image = images.borrow_and_update().clone();
+        let (aborting, shared) = (apply(&link, &image), link.clone());
+        if !aborting.is_empty() {
+            blocking(move || abort_transactions(&shared, &aborting)).await;
+            sleep(RETRY_BACKOFF).await;
+        } else if images.changed().await.is_err() {
+            return;
+        }
+        sleep(IMAGE_BACKOFF).await;
+    }
+}
+
+/// Returns the partitions whose open transactions have to be aborted.
+fn apply(link: &RunningLink, image: &MetadataImage) -> Vec<TopicIdPartition> {
+    let (now, me, mut aborting) = (link.now().monotonic, Some(link.host.node_id), Vec::new());
+    let mut partitions = link.partitions.lock();
+    let mut before = std::mem::take(&mut *partitions);
+    let mut needs_lookup = false;
+    for (topic, mirror) in image.mirrors_of(link.link.id).into_iter().filter(|(_, it)| !it.state.is_writable()) {
+        for (index, partition) in topic.partitions.iter().filter(|(_, partition)| partition.leader == me) {
+            let at = TopicIdPartition { topic_id: topic.id, partition: *index };
+            let view = CopyView {
+                state: mirror.state,
+                mirror_epoch: mirror.epoch,
+                leader_epoch: partition.leader_epoch,
+                failure: mirror.failure(*index),
+                is_compacted: is_compacted(image, &topic.name),
+                tombstone_retention_ms: tombstone_retention_ms(image, &topic.name, mirror),
+                complete_at: mirror.complete_at,
+            };
+            let mut led = before.remove(&at).unwrap_or_else(|| {
+                needs_lookup = true;
+                LedPartition {
+                    topic: Str::copy_from(&topic.name),
+                    source_topic_id: mirror.source_topic_id,
+                    copy: PartitionCopy::new(now, view),
+                }
+            });
+            needs_lookup |= led.copy.set_view(now, view);
+            partitions.insert(at, led);
+            aborting.extend(mirror.state.aborts_transactions().then_some(at));
+        }
+    }
+    if needs_lookup || !before.is_empty() {
+        link.needs_lookup.notify_one();
+    }
+    aborting
+}
+
+fn abort_transactions(link: &RunningLink, partitions: &[TopicIdPartition]) {
+    let replicas = &link.host.replicas;
+    for at in partitions {
+        if let Some(log) = replicas.mirror_log(*at).filter(|log| log.has_open_transaction)
+            && let Err(error) = replicas.change_mirror(*at, log, &MirrorChange::AbortTransactions)
+        {
+            tracing::debug!(link = %link.name, partition = %at, "aborting transactions will be retried: {error}");
+        }
+    }
+}
+
+/// Looks up the leaders in the source cluster, and runs one fetcher for each of them.
+pub(crate) async fn follow_source(link: Arc<RunningLink>) {
+    let mut router = Router { link: link.clone(), source: None, tasks: JoinSet::new(), fetchers: Vec::new() };
+    loop {
+        match router.look_up().await {
+            Ok(is_complete) => {
+                sleep(RETRY_BACKOFF).await;
+                if is_complete {
+                    let _expired = timeout(METADATA_MAX_AGE, link.needs_lookup.notified()).await;
+                }
+            }
+            Err(error) => {
+                link.partitions.lock().values_mut().for_each(|led| led.copy.lookup_failed(&error));
+                router.stop_fetchers(|_| true);
+                sleep(RECONNECT_BACKOFF).await;
+            }
+        }
+    }
+}
+
+struct Router {
+    link: Arc<RunningLink>,
+    /// Dropped after an error, so that the next attempt reads renewed certificates.
+    source: Option<Source>,
+    tasks: JoinSet<()>,
+    fetchers: Vec<(SourceBroker, AbortHandle)>,
+}
+
+impl Router {
+    /// Returns whether every partition has a leader.
+    async fn look_up(&mut self) -> Result<bool, String> {
+        let (link, kept) = (self.link.clone(), self.source.take());
+        let mut names: Vec<Str> = link
+            .partitions
+            .lock()
+            .values()
+            .filter(|led| led.copy.needs_source())
+            .map(|led| led.topic.clone())
+            .collect();
+        names.dedup();
+        if names.is_empty() {
+            self.stop_fetchers(|_| false);
+            return Ok(true);
+        }
+        let source = Source::of(&link, kept).await?;
+        let metadata = source.metadata(Some(names), false).await?;
+        let is_complete = assign_leaders(&link, &metadata);
+        let brokers: Vec<_> = metadata
+            .brokers
+            .iter()
+            .map(|it| SourceBroker { id: it.node_id, host: it.host.to_string(), port: it.port as u16 })
+            .collect();
+        self.stop_fetchers(|broker| brokers.contains(broker));
+        for broker in brokers {
+            if is_leader(&link, broker.id) && self.fetchers.iter().all(|(running, _)| *running != broker) {
+                let fetcher = Fetcher::new(link.clone(), broker.clone(), source.client.options().clone());
+                self.fetchers.push((broker, self.tasks.spawn(boxed(fetcher.run()))));
+            }
+        }
+        self.source = Some(source);
+        Ok(is_complete)
+    }
+
+    /// Stops the fetchers that have no partitions, or whose address is outdated.
+    fn stop_fetchers(&mut self, is_current: impl Fn(&SourceBroker) -> bool) {
+        let unused =
+            self.fetchers.extract_if(.., |(broker, _)| !is_current(broker) || !is_leader(&self.link, broker.id));
+        unused.for_each(|(_, task)| task.abort());
+        while self.tasks.try_join_next().is_some() {}
+    }
+}
+
+fn is_leader(link: &RunningLink, broker: i32) -> bool {
+    link.partitions.lock().values().any(|led| led.copy.leader().is_some_and(|leader| leader.broker == broker))
+}
+
+fn assign_leaders(link: &RunningLink, metadata: &MetadataResponse) -> bool {
+    let mut topics = BTreeMap::new();
+    topics.extend(metadata.topics.iter().map(|topic| (topic.name.as_deref(), topic)));
+    let mut is_complete = true;
+    for (at, led) in link.partitions.lock().iter_mut().filter(|(_, led)| led.copy.needs_source()) {
+        if let Some(topic) = topics.get(&Some(&*led.topic)) {
+            led.copy.set_leader(leader_of(metadata, topic, led.source_topic_id, at.partition));
+        }
+        is_complete &= led.copy.leader().is_some();
+    }
+    is_complete
+}
+
+fn leader_of(
+    metadata: &MetadataResponse,
+    topic: &MetadataResponseTopic,
+    topic_id: TopicId,
+    index: i32,
+) -> Result<SourceLeader, String> {
+    if topic.error_code != 0 {
+        return Err(source_error(topic.error_code));
+    }
+    if topic_id.0 != topic.topic_id && !topic_id.0.is_zero() && !topic.topic_id.is_zero() {
+        return Err("the source topic has another topic ID".to_owned());
+    }
+    // Most brokers list the partitions in order.
+    let partition = topic
+        .partitions
+        .get(index as usize)
+        .into_iter()
+        .chain(&topic.partitions)
+        .find(|it| it.partition_index == index);
+    let led = partition.filter(|it| metadata.brokers.iter().any(|broker| broker.node_id == it.leader_id));
+    led.map(|it| SourceLeader { broker: it.leader_id, epoch: it.leader_epoch })
+        .ok_or_else(|| source_error(ErrorCode::LeaderNotAvailable.code()))
+}

@@ -1,0 +1,25 @@
+//! Cluster links: copies topics from another cluster with the same offsets.
+//!
+//! The controller stores links and the states of their mirror topics. This crate runs on every
+//! broker, and acts on that metadata:
+//!
+//! - Each partition's leader copies the records (`leader`, with one `fetcher` for each source broker).
+//! - One broker, the link coordinator, copies topics, settings and group offsets, and advances
+//!   promotions and failovers (`coordinator`, `offsets`). It stores nothing, so any broker can take over.
+//!
+//! Reading order: `rules` (pure), `running`, `leader`, `fetcher`, `source`, `coordinator`, `service`.
+
+mod coordinator;
+mod fetcher;
+mod leader;
+mod offsets;
+mod rules;
+mod running;
+mod service;
+mod source;
+mod status;
+
+pub use rules::batches::read_batches;
+pub use rules::progress::link_coordinator;
+pub use running::{LinkHost, LocalCluster};
+pub use service::LinkService;

@@ -1,0 +1,92 @@
+//! Reads and compares the source's record batches.
+
+use bytes::{Buf, Bytes};
+use raftsman_records::{
+    BATCH_PREFIX_BYTES, BatchError, BatchHeader, MAGIC_V2, NO_SEQUENCE, NO_TIMESTAMP, RecordBatch, StoredMessage,
+    empty_batch,
+};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+
+/// The whole batches of a fetch response, with formats 0 and 1 converted.
+///
+/// # Errors
+/// A batch is corrupt.
+pub fn read_batches(mut bytes: Bytes) -> Result<Vec<RecordBatch>, BatchError> {
+    let mut batches = Vec::new();
+    while let Some(&[.., a, b, c, d]) = bytes.get(..BATCH_PREFIX_BYTES) {
+        let size = BATCH_PREFIX_BYTES + i32::from_be_bytes([a, b, c, d]).max(0) as usize;
+        if size > bytes.len() {
+            break;
+        }
+        let batch = match RecordBatch::parse(bytes.slice(..size)) {
+            Err(BatchError::LegacyMagic(_)) => convert(&bytes)?,
+            parsed => parsed?,
+        };
+        if !batch.header().has_sane_offsets() {
+            return Err(BatchError::Inconsistent {
+                base_offset: batch.base_offset(),
+                what: "its offsets are impossible",
+            });
+        }
+        batches.push(batch);
+        bytes.advance(size);
+    }
+    Ok(batches)
+}
+
+fn convert(bytes: &Bytes) -> Result<RecordBatch, BatchError> {
+    let message = StoredMessage::parse(bytes)?;
+    if !message.crc_is_valid {
+        return Err(BatchError::Inconsistent { base_offset: message.offset, what: "its checksum does not match" });
+    }
+    RecordBatch::parse(message.to_batch(LeaderEpoch::NONE)?)
+}
+
+fn has_all_records(header: &BatchHeader) -> bool {
+    header.record_count > header.last_offset_delta
+}
+
+/// Whether the source's first batch at or after our last batch shows that both logs agree. Each
+/// cluster compacts independently, so checksums are comparable only if neither has rewritten the batch.
+pub fn agree(ours: &BatchHeader, theirs: &BatchHeader, is_compacted: bool) -> bool {
+    let is_original = |header: &BatchHeader| has_all_records(header) && !header.has_delete_horizon();
+    let producer = |header: &BatchHeader| (header.producer_id, header.producer_epoch, header.base_sequence);
+    if theirs.base_offset > ours.last_offset() {
+        // The source's compaction has removed the batch.
+        true
+    } else if (theirs.base_offset, theirs.last_offset()) != (ours.base_offset, ours.last_offset()) {
+        // Compaction narrows a compressed message of format 0 or 1. Only those lack a leader epoch.
+        is_compacted && theirs.partition_leader_epoch == LeaderEpoch::NONE && theirs.last_offset() <= ours.last_offset()
+    } else if is_original(ours) && is_original(theirs) {
+        ours.crc == theirs.crc
+    } else {
+        producer(ours) == producer(theirs)
+    }
+}
+
+/// Whether compaction has removed a record between `from` and the end of these batches.
+pub fn have_gap(mut from: Offset, batches: &[RecordBatch]) -> bool {
+    batches.iter().map(RecordBatch::header).any(|header| {
+        header.base_offset > std::mem::replace(&mut from, header.next_offset()) || !has_all_records(header)
+    })
+}
+
+/// A batch without records, like those that compaction leaves.
+pub fn filler(base_offset: Offset) -> Option<RecordBatch> {
+    let header = BatchHeader {
+        base_offset,
+        batch_length: 0,
+        partition_leader_epoch: LeaderEpoch::NONE,
+        magic: MAGIC_V2,
+        crc: 0,
+        attributes: 0,
+        last_offset_delta: 0,
+        base_timestamp: NO_TIMESTAMP,
+        max_timestamp: NO_TIMESTAMP,
+        producer_id: ProducerId::NONE,
+        producer_epoch: ProducerEpoch::NONE,
+        base_sequence: NO_SEQUENCE,
+        record_count: 0,
+    };
+    RecordBatch::parse(empty_batch(&header)).ok()
+}

@@ -1,0 +1,146 @@
+//! Which topics, groups and topic settings a link copies.
+
+use raftsman_metadata::{ConfigResource, LinkSettings, MetadataImage, Mirror, NamePattern, NoteKind, TopicImage};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::{SourceConfig, SourceTopic};
+use raftsman_protocol::messages::describe_configs::DescribeConfigsResourceResult;
+use raftsman_protocol::messages::describe_links::LinkNote;
+use raftsman_settings::{TopicConfig, retention, topic};
+use raftsman_types::is_internal_topic;
+
+use super::note;
+
+pub const SCHEMAS_TOPIC: &str = "_schemas";
+
+/// DescribeConfigs reports this source for a topic's own settings.
+const DYNAMIC_TOPIC_CONFIG: i8 = 1;
+
+/// These are copied even if the source topic inherits them, because the brokers' defaults may differ.
+/// The values keep all records, and apply if the source reports no usable value.
+const EFFECTIVE: [(&str, Option<&str>); 8] = [
+    (topic::CLEANUP_POLICY.name(), Some("delete")),
+    (topic::RETENTION_MS.name(), Some("-1")),
+    (topic::RETENTION_BYTES.name(), Some("-1")),
+    (topic::DELETE_RETENTION_MS.name(), None),
+    (topic::MIN_COMPACTION_LAG_MS.name(), None),
+    (topic::MAX_COMPACTION_LAG_MS.name(), None),
+    (topic::MAX_MESSAGE_BYTES.name(), None),
+    (topic::MESSAGE_TIMESTAMP_TYPE.name(), None),
+];
+
+pub struct Selection {
+    topics: Option<NamePattern>,
+    groups: Option<NamePattern>,
+    skips_schemas: bool,
+}
+
+impl Selection {
+    pub fn of(settings: &LinkSettings) -> Result<Selection, String> {
+        let compile = |pattern: &str| {
+            let compiled = (!pattern.is_empty()).then(|| NamePattern::new(pattern)).transpose();
+            compiled
+                .map_err(|why| format!("{pattern:?} is not a valid regular expression: {why}. Use .* for any text."))
+        };
+        Ok(Selection {
+            topics: compile(&settings.topic_pattern)?,
+            groups: compile(&settings.group_pattern)?,
+            skips_schemas: settings.skips_schemas,
+        })
+    }
+
+    pub fn has_topic(&self, name: &str) -> bool {
+        match name {
+            SCHEMAS_TOPIC => !self.skips_schemas,
+            "__remote_log_metadata" => false,
+            _ => !is_internal_topic(name) && self.topics.as_ref().is_none_or(|pattern| pattern.matches(name)),
+        }
+    }
+
+    pub fn has_group(&self, id: &str) -> bool {
+        self.groups.as_ref().is_none_or(|pattern| pattern.matches(id))
+    }
+}
+
+/// The settings of a mirror topic. A note lists the source topic's own settings that are left out.
+pub fn copied_settings(
+    name: &str,
+    source: &[DescribeConfigsResourceResult],
+    notes: &mut Vec<LinkNote>,
+) -> Vec<SourceConfig> {
+    let (mut copied, mut skipped) = (Vec::<SourceConfig>::new(), Vec::new());
+    for entry in source {
+        let is_relevant =
+            entry.config_source == DYNAMIC_TOPIC_CONFIG || EFFECTIVE.iter().any(|(key, _)| entry.name == *key);
+        let Some(value) = entry.value.as_deref().filter(|_| is_relevant) else { continue };
+        let value = retention::normalized(&entry.name, value);
+        if Mirror::follows_setting(&entry.name) && TopicConfig::validate(&entry.name, value).is_ok() {
+            copied.push(SourceConfig { key: entry.name.detached(), value: Str::copy_from(value) });
+        } else {
+            skipped.push(format!("{}={value}", entry.name));
+        }
+    }
+    // Without a known policy, a retention could delete the records of a compacted topic.
+    if !copied.iter().any(|it| it.key == topic::CLEANUP_POLICY.name()) {
+        copied.retain(|it| !it.key.starts_with("retention."));
+    }
+    for (key, fallback) in EFFECTIVE {
+        let missing = fallback.filter(|_| !copied.iter().any(|it| it.key == key));
+        copied.extend(missing.map(|value| SourceConfig { key: key.into(), value: value.into() }));
+    }
+    if !skipped.is_empty() {
+        notes.push(note(NoteKind::Setting, name, &format!("Not copied: {}", skipped.join(", "))));
+    }
+    copied
+}
+
+/// Whether a mirror topic has all partitions and settings of its source.
+pub fn is_aligned(image: &MetadataImage, topic: &TopicImage, source: &SourceTopic) -> bool {
+    let stored = image.configs.get(&ConfigResource::topic(topic.name.clone())).cloned().unwrap_or_default();
+    topic.partitions.len() as i32 >= source.partitions
+        && stored.keys().filter(|key| Mirror::follows_setting(key)).count() == source.configs.len()
+        && source.configs.iter().all(|it| stored.get(&*it.key).is_some_and(|value| it.value == **value))
+}
+
+pub fn is_compacted(image: &MetadataImage, name: &str) -> bool {
+    image.topic_setting(name, topic::CLEANUP_POLICY).is_some_and(|policy| policy.compact)
+}
+
+/// How long a copy may be behind before it can miss tombstones. `None` if that is not checked.
+pub fn tombstone_retention_ms(image: &MetadataImage, name: &str, mirror: &Mirror) -> Option<i64> {
+    let retention =
+        image.topic_setting(name, topic::DELETE_RETENTION_MS).or(topic::DELETE_RETENTION_MS.default_value());
+    retention.filter(|_| is_compacted(image, name) && !mirror.ignores_tombstones)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn effective_retention_and_overrides_are_copied() {
+        let source = [
+            ("cleanup.policy", "compact", 4),
+            ("retention.ms", "5", 4),
+            ("segment.ms", "6", 4),
+            ("compression.type", "lz4", 1),
+            ("min.insync.replicas", "3", 1),
+            ("vendor.option", "x", 1),
+        ];
+        let source = source.map(|(name, value, config_source)| DescribeConfigsResourceResult {
+            name: name.into(),
+            value: Some(value.into()),
+            config_source,
+            ..Default::default()
+        });
+        let mut notes = Vec::new();
+        let mut copy = |source| {
+            Vec::from_iter(copied_settings("t", source, &mut notes).iter().map(|it| format!("{}={}", it.key, it.value)))
+        };
+        assert_eq!(
+            copy(&source[..]),
+            ["cleanup.policy=compact", "retention.ms=5", "compression.type=lz4", "retention.bytes=-1"]
+        );
+        assert_eq!(copy(&source[1..2]), ["cleanup.policy=delete", "retention.ms=-1", "retention.bytes=-1"]);
+        assert_eq!(notes, [note(NoteKind::Setting, "t", "Not copied: min.insync.replicas=3, vendor.option=x")]);
+    }
+}

@@ -1,0 +1,121 @@
+//! What the tasks of a link share.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use raftsman_metadata::{Link, MetadataImage};
+use raftsman_net::runtime::BoxFuture;
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
+use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, CommitLinkOffsetsResponse};
+use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribeLinksResponse, LinkNote};
+use raftsman_replica::{Clock, ReplicaManager, SystemClock};
+use raftsman_types::{BrokerId, Counter, TopicId, TopicIdPartition};
+use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
+
+use crate::rules::copy::{Now, PartitionCopy};
+
+/// Sends requests within this broker's own cluster, as a node. Errors are messages for operators.
+pub trait LocalCluster: Send + Sync {
+    /// Asks the active controller, and waits until this broker's metadata has the change.
+    fn alter(&self, request: AlterLinkRequest) -> BoxFuture<'_, Result<AlterLinkResponse, String>>;
+
+    fn describe(
+        &self,
+        broker: BrokerId,
+        request: DescribeLinksRequest,
+    ) -> BoxFuture<'_, Result<DescribeLinksResponse, String>>;
+
+    fn commit(
+        &self,
+        broker: BrokerId,
+        request: CommitLinkOffsetsRequest,
+    ) -> BoxFuture<'_, Result<CommitLinkOffsetsResponse, String>>;
+
+    fn group_coordinator(&self, group_id: &str) -> Option<BrokerId>;
+}
+
+/// The parts of a broker that links use.
+pub struct LinkHost {
+    pub node_id: BrokerId,
+    /// `link.sync.interval.ms`.
+    pub sync_interval: Duration,
+    /// `link.config.dir`.
+    pub config_dir: Option<PathBuf>,
+    pub images: watch::Receiver<Arc<MetadataImage>>,
+    pub replicas: ReplicaManager,
+    pub cluster: Box<dyn LocalCluster>,
+}
+
+impl LinkHost {
+    pub(crate) fn image(&self) -> Arc<MetadataImage> {
+        self.images.borrow().clone()
+    }
+}
+
+/// A link on one broker. It is replaced when the link's settings change.
+pub(crate) struct RunningLink {
+    pub host: Arc<LinkHost>,
+    pub name: Arc<str>,
+    /// Only the IDs and the settings are current.
+    pub link: Arc<Link>,
+    /// The partitions that this broker leads. Never lock a replica while holding this lock.
+    pub partitions: Mutex<BTreeMap<TopicIdPartition, LedPartition>>,
+    /// Notified when the source's leaders should be looked up.
+    pub needs_lookup: Notify,
+    /// `None` unless this broker is the link coordinator.
+    pub sync: Mutex<Option<SyncStatus>>,
+    pub copied_bytes: Counter,
+    /// When the rate limit allows the next fetch.
+    pub next_fetch: Mutex<Instant>,
+    clock: SystemClock,
+}
+
+pub(crate) struct LedPartition {
+    pub topic: Str,
+    pub source_topic_id: TopicId,
+    pub copy: PartitionCopy,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct SyncStatus {
+    /// The last complete round, or the first attempt. `None` while there is nothing to copy.
+    pub synced_at: Option<Instant>,
+    pub error: Option<String>,
+    pub notes: Vec<LinkNote>,
+}
+
+impl RunningLink {
+    pub fn new(host: Arc<LinkHost>, name: Arc<str>, link: Arc<Link>) -> RunningLink {
+        RunningLink {
+            host,
+            name,
+            link,
+            partitions: Mutex::default(),
+            needs_lookup: Notify::new(),
+            sync: Mutex::default(),
+            copied_bytes: Counter::default(),
+            next_fetch: Mutex::new(Instant::now()),
+            clock: SystemClock::start(),
+        }
+    }
+
+    pub fn now(&self) -> Now {
+        Now { monotonic: self.clock.monotonic(), wall: self.clock.wall() }
+    }
+}
+
+/// Runs work that may wait for a disk on another thread. Never completes if the broker is stopping.
+pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    let (sender, result) = tokio::sync::oneshot::channel();
+    let work: Box<dyn FnOnce() + Send> = Box::new(move || drop(sender.send(work())));
+    tokio::task::spawn_blocking(work);
+    match result.await {
+        Ok(result) => result,
+        Err(_) => std::future::pending().await,
+    }
+}

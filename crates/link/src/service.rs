@@ -1,0 +1,158 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use raftsman_metadata::{LinkSettings, MetadataImage, NoteKind};
+use raftsman_net::runtime::{BoxFuture, boxed};
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkSync};
+use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink, LinkNote};
+use tokio::task::JoinSet;
+
+use crate::rules::note;
+use crate::running::{LinkHost, RunningLink};
+use crate::source::{Source, is_used};
+use crate::status::{add_reports, describe_link, describe_topic};
+use crate::{coordinator, leader};
+
+/// How long `create` waits for the source cluster.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(25);
+
+/// A broker's part in all cluster links. Cheap to clone.
+#[derive(Clone)]
+pub struct LinkService {
+    host: Arc<LinkHost>,
+    running: Arc<Mutex<Vec<Arc<RunningLink>>>>,
+}
+
+impl LinkService {
+    pub fn new(host: LinkHost) -> LinkService {
+        LinkService { host: Arc::new(host), running: Arc::default() }
+    }
+
+    /// Runs the tasks of the links in the metadata, until the future is dropped.
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        boxed(async move {
+            let (mut images, mut links) = (self.host.images.clone(), Vec::new());
+            loop {
+                let image = images.borrow_and_update().clone();
+                self.start_and_stop(&image, &mut links);
+                if images.changed().await.is_err() {
+                    return;
+                }
+            }
+        })
+    }
+
+    fn start_and_stop(&self, image: &MetadataImage, links: &mut Vec<(Arc<RunningLink>, JoinSet<()>)>) {
+        links.retain(|(it, _)| {
+            image.links.get(&it.name).is_some_and(|link| link.id == it.link.id && link.settings == it.link.settings)
+        });
+        for (name, link) in &image.links {
+            if links.iter().all(|(running, _)| running.name != *name) {
+                let (running, mut tasks) =
+                    (Arc::new(RunningLink::new(self.host.clone(), name.clone(), link.clone())), JoinSet::new());
+                tasks.spawn(boxed(leader::follow_metadata(running.clone())));
+                tasks.spawn(boxed(leader::follow_source(running.clone())));
+                tasks.spawn(boxed(coordinator::advance(running.clone())));
+                tasks.spawn(boxed(coordinator::synchronize(running.clone())));
+                links.push((running, tasks));
+            }
+        }
+        *self.running.lock() = links.iter().map(|(running, _)| running.clone()).collect();
+    }
+
+    fn described(&self, image: &MetadataImage, name: Option<&str>) -> Vec<DescribedLink> {
+        let running = self.running.lock().clone();
+        let links = image.links.iter().filter(|(other, _)| name.is_none_or(|name| name == &***other));
+        links
+            .map(|(name, link)| {
+                describe_link(image, name, link, running.iter().find(|it| it.link.id == link.id).map(|it| &**it))
+            })
+            .collect()
+    }
+
+    /// All links and their topics, with only the partitions that this broker leads.
+    pub fn local(&self) -> Vec<DescribedLink> {
+        self.led(None)
+    }
+
+    fn led(&self, name: Option<&str>) -> Vec<DescribedLink> {
+        let mut links = self.described(&self.host.image(), name);
+        for topic in links.iter_mut().flat_map(|link| &mut link.topics) {
+            topic.partitions.retain(|partition| partition.leader == self.host.node_id.0);
+        }
+        links
+    }
+
+    /// The named link or all links, with the reports of all brokers.
+    pub fn describe<'a>(&'a self, name: Option<&'a str>) -> BoxFuture<'a, Vec<DescribedLink>> {
+        Box::pin(async move {
+            let image = self.host.image();
+            let mut links = self.described(&image, name);
+            add_reports(&self.host, &image, &mut links).await;
+            links
+        })
+    }
+
+    /// The links for a DescribeLinks request. A link without a name has the topics of deleted links.
+    pub fn respond<'a>(&'a self, request: &'a DescribeLinksRequest) -> BoxFuture<'a, Vec<DescribedLink>> {
+        Box::pin(async move {
+            let (name, image) = (request.name.as_deref(), self.host.image());
+            let mut links = if request.is_local { self.led(name) } else { self.describe(name).await };
+            if request.includes_deleted {
+                let orphans = image
+                    .mirrors
+                    .iter()
+                    .filter(|(_, it)| image.links.get(&it.link).is_none_or(|link| link.id != it.link_id));
+                let topics =
+                    orphans.filter_map(|(id, mirror)| Some(describe_topic(image.topic(*id)?, mirror, None))).collect();
+                links.push(DescribedLink { topics, ..Default::default() });
+            }
+            links
+        })
+    }
+
+    /// Connects to every broker of a new link's source, and adds what the controller has to know to the request.
+    ///
+    /// # Errors
+    /// The settings are invalid, or the source cluster cannot be read.
+    pub fn prepare<'a>(&'a self, request: &'a mut AlterLinkRequest) -> BoxFuture<'a, Result<Vec<AlterNote>, String>> {
+        Box::pin(async move {
+            let late = |_| format!("the source cluster did not respond within {} s", CHECK_TIMEOUT.as_secs());
+            let notes = tokio::time::timeout(CHECK_TIMEOUT, self.check(request)).await.map_err(late)??;
+            Ok(notes
+                .into_iter()
+                .map(|LinkNote { kind, subject, message }| AlterNote { kind, subject, message })
+                .collect())
+        })
+    }
+
+    async fn check(&self, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, String> {
+        request.properties.retain(|property| is_used(&property.key));
+        let mut settings = LinkSettings {
+            bootstrap_servers: request.bootstrap_servers.to_string(),
+            topic_pattern: request.topic_pattern.to_string(),
+            group_pattern: request.group_pattern.to_string(),
+            skips_schemas: request.skips_schemas,
+            copies_acls: request.copies_acls,
+            copies_quotas: request.copies_quotas,
+            ..Default::default()
+        };
+        settings.properties.0.extend(request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())));
+        let (source, mut notes) =
+            (Source::connect(&request.name, &settings, self.host.config_dir.clone()).await?, Vec::new());
+        let mut survey = source.survey(&[], &mut notes).await?;
+        source.add_promotions(&self.host.image(), &mut survey, &mut notes).await?;
+        let groups = source.groups(false, &mut notes).await?;
+        if groups.is_empty() {
+            notes.push(note(NoteKind::Group, "", "The source lists no matching groups. The link sees only groups on which its user has the Describe permission."));
+        }
+        notes.extend(
+            groups.iter().filter_map(|group| Some(note(NoteKind::Group, &group.id, group.offsets.as_ref().err()?))),
+        );
+        let topics = survey.topics.into_values().take(coordinator::TOPICS_PER_SYNC).collect();
+        request.sync = LinkSync { source_cluster_id: survey.cluster_id, topics, ..Default::default() };
+        source.add_access(&settings, &mut request.sync, &mut notes).await?;
+        Ok(notes)
+    }
+}

@@ -1,0 +1,124 @@
+//! Reads the offsets of the source's groups.
+
+use futures::future::join_all;
+use raftsman_client::{Connection, Lane};
+use raftsman_metadata::NoteKind;
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::describe_links::LinkNote;
+use raftsman_protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
+use raftsman_protocol::messages::offset_fetch::OffsetFetchRequest;
+use raftsman_types::{ErrorCode, Offset};
+
+use super::{Source, failed, source_error};
+use crate::rules::note;
+
+const LIST_GROUPS_VERSION: i16 = 5;
+
+/// The first version with `require_stable`, and the last with one group per request.
+const OFFSET_FETCH_VERSION: i16 = 7;
+const REQUESTS_IN_FLIGHT: usize = 30;
+
+pub(crate) struct SourceGroup {
+    pub id: Str,
+    pub is_share: bool,
+    pub has_members: bool,
+    pub offsets: Result<Vec<SourceOffset>, String>,
+}
+
+pub(crate) struct SourceOffset {
+    pub topic: Str,
+    pub partition: i32,
+    /// `None` while a transaction is committing another offset.
+    pub offset: Option<Offset>,
+    pub metadata: Option<Str>,
+}
+
+impl Source {
+    /// The selected groups of all brokers that respond. Each other broker gets a note.
+    pub async fn groups(&self, require_stable: bool, notes: &mut Vec<LinkNote>) -> Result<Vec<SourceGroup>, String> {
+        let metadata = self.client.refresh(self.client.metadata().version, &[]).await.map_err(failed)?;
+        let asked: Vec<_> = metadata.brokers.keys().map(|id| self.groups_of(*id, require_stable)).collect();
+        let mut groups = Vec::new();
+        for (listed, id) in join_all(asked).await.into_iter().zip(metadata.brokers.keys()) {
+            match listed {
+                Ok(listed) => groups.extend(listed),
+                Err(error) => notes.push(note(NoteKind::Unreachable, &format!("source broker {id}"), &error)),
+            }
+        }
+        Ok(groups)
+    }
+
+    async fn groups_of(&self, broker: i32, require_stable: bool) -> Result<Vec<SourceGroup>, String> {
+        let connection = self.client.connection(broker, Lane::Ordinary).await.map_err(failed)?;
+        let mut listed =
+            connection.request(&ListGroupsRequest::default(), LIST_GROUPS_VERSION).await.map_err(failed)?;
+        if listed.error_code != 0 {
+            return Err(source_error(listed.error_code));
+        }
+        listed.groups.retain(|group| self.selection.has_group(&group.group_id));
+        let mut groups = Vec::new();
+        for chunk in listed.groups.chunks(REQUESTS_IN_FLIGHT) {
+            let asked: Vec<_> = chunk.iter().map(|group| self.group(&connection, group, require_stable)).collect();
+            groups.extend(join_all(asked).await);
+        }
+        Ok(groups)
+    }
+
+    async fn group(&self, connection: &Connection, listed: &ListedGroup, require_stable: bool) -> SourceGroup {
+        let (id, is_share) = (listed.group_id.detached(), listed.group_type.eq_ignore_ascii_case("share"));
+        let offsets = if is_share {
+            self.start_offsets(&id).await
+        } else {
+            committed_offsets(connection, &id, require_stable).await
+        };
+        let has_members = !["", "Empty", "Dead"].iter().any(|state| listed.group_state.eq_ignore_ascii_case(state));
+        SourceGroup { id, is_share, has_members, offsets }
+    }
+
+    async fn start_offsets(&self, group_id: &str) -> Result<Vec<SourceOffset>, String> {
+        let started =
+            self.client.share_offsets(group_id).await.map_err(failed)?.into_iter().filter(|(_, it)| it.start.is_some());
+        Ok(started
+            .map(|(at, it)| SourceOffset {
+                topic: at.topic.into(),
+                partition: at.partition,
+                offset: it.start,
+                metadata: None,
+            })
+            .collect())
+    }
+}
+
+/// Includes each offset's metadata, in which Kafka Streams keeps its stream time.
+async fn committed_offsets(
+    connection: &Connection,
+    group_id: &Str,
+    require_stable: bool,
+) -> Result<Vec<SourceOffset>, String> {
+    let version = connection.version_of::<OffsetFetchRequest>(OFFSET_FETCH_VERSION).map_err(failed)?;
+    let require_stable = require_stable && version == OFFSET_FETCH_VERSION;
+    let request = OffsetFetchRequest { group_id: group_id.clone(), topics: None, require_stable, ..Default::default() };
+    let response = connection.request(&request, version).await.map_err(failed)?;
+    if response.error_code != 0 {
+        return Err(source_error(response.error_code));
+    }
+    let mut offsets = Vec::new();
+    for topic in response.topics {
+        for partition in topic.partitions {
+            let offset = match ErrorCode::from_code(partition.error_code) {
+                ErrorCode::None if partition.committed_offset < 0 => continue,
+                ErrorCode::None => Some(partition.committed_offset),
+                ErrorCode::UnstableOffsetCommit => None,
+                _ => return Err(source_error(partition.error_code)),
+            };
+            let metadata = partition.metadata.map(|text| text.detached());
+            offsets.push(SourceOffset {
+                topic: topic.name.clone(),
+                partition: partition.partition_index,
+                offset,
+                metadata,
+            });
+        }
+    }
+    Ok(offsets)
+}

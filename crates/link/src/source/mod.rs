@@ -1,0 +1,87 @@
+//! Requests to the source cluster, other than those for records.
+
+mod groups;
+mod properties;
+mod survey;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_client::{Client, ClientError};
+use raftsman_metadata::LinkSettings;
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
+use raftsman_types::ErrorCode;
+
+pub(crate) use self::groups::{SourceGroup, SourceOffset};
+pub(crate) use self::properties::is_used;
+pub(crate) use self::survey::Survey;
+use crate::rules::topics::Selection;
+use crate::running::{RunningLink, blocking};
+
+const METADATA_VERSION: i16 = 12;
+const AUTHORIZED_OPERATIONS_FROM: i16 = 8;
+const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(crate) struct Source {
+    pub client: Client,
+    selection: Selection,
+    /// `None` while a link is being created.
+    cluster_id: Option<Arc<str>>,
+}
+
+pub(crate) fn source_error(code: i16) -> String {
+    let code = ErrorCode::from_code(code);
+    let remedy = match code {
+        ErrorCode::TopicAuthorizationFailed => ": grant the link's user Read and DescribeConfigs on the topic",
+        ErrorCode::GroupAuthorizationFailed => ": grant the link's user Describe on the group",
+        _ => "",
+    };
+    format!("the source responded with {code}{remedy}")
+}
+
+fn failed(error: ClientError) -> String {
+    format!("a request to the source cluster failed: {error}")
+}
+
+impl Source {
+    pub async fn connect(name: &str, settings: &LinkSettings, config_dir: Option<PathBuf>) -> Result<Source, String> {
+        let (selection, name, properties) = (Selection::of(settings)?, name.to_owned(), settings.properties.clone());
+        let options = blocking(move || properties::client_options(&name, &properties, config_dir.as_deref())).await?;
+        let client = Client::connect(&settings.bootstrap_servers, options).await.map_err(failed)?;
+        Ok(Source { client, selection, cluster_id: None })
+    }
+
+    /// The `kept` client, or a new one.
+    pub async fn of(link: &RunningLink, kept: Option<Source>) -> Result<Source, String> {
+        if let Some(kept) = kept {
+            return Ok(kept);
+        }
+        let source = Source::connect(&link.name, &link.link.settings, link.host.config_dir.clone()).await?;
+        Ok(Source { cluster_id: Some(link.link.source_cluster_id.clone()), ..source })
+    }
+
+    /// The named topics, or all topics.
+    pub async fn metadata(&self, names: Option<Vec<Str>>, with_permissions: bool) -> Result<MetadataResponse, String> {
+        let connection = self.client.any_connection().await.map_err(failed)?;
+        let version = connection.version_of::<MetadataRequest>(METADATA_VERSION).map_err(failed)?;
+        let topic = |name| MetadataRequestTopic { name: Some(name), ..Default::default() };
+        let request = MetadataRequest {
+            topics: names.map(|names| names.into_iter().map(topic).collect()),
+            allow_auto_topic_creation: false,
+            include_topic_authorized_operations: with_permissions && version >= AUTHORIZED_OPERATIONS_FROM,
+            ..Default::default()
+        };
+        let response = connection.request_slow(&request, version, METADATA_TIMEOUT).await.map_err(failed)?;
+        let (address, found) = (connection.address(), response.cluster_id.as_deref().unwrap_or_default());
+        match self.cluster_id.as_deref() {
+            _ if response.brokers.is_empty() => Err(format!("{address} has not joined the source cluster yet")),
+            Some(expected) if expected != found => Err(format!(
+                "{address} belongs to cluster {found}, but the link follows cluster {expected}: run `raftsman link \
+                 create` with the right address, or fail over"
+            )),
+            _ => Ok(response),
+        }
+    }
+}

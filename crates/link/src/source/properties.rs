@@ -1,0 +1,94 @@
+//! Turns a link's client properties into client options.
+
+use std::path::{Component, Path};
+use std::time::Duration;
+
+use raftsman_client::ClientOptions;
+use raftsman_config::client_security;
+use raftsman_metadata::SourceProperties;
+use raftsman_settings::node;
+use raftsman_settings::syntax::jaas;
+
+const CLIENT_ID: &str = "client.id";
+const REQUEST_TIMEOUT: &str = "request.timeout.ms";
+const CONNECT_TIMEOUT: &str = "socket.connection.setup.timeout.ms";
+
+/// Whether a property has an effect. Other properties are not stored.
+pub(crate) fn is_used(key: &str) -> bool {
+    key.starts_with("ssl.")
+        || key.starts_with("sasl.")
+        || ["security.protocol", CLIENT_ID, REQUEST_TIMEOUT, CONNECT_TIMEOUT].contains(&key)
+}
+
+/// Reads keystores, and so blocks.
+pub(super) fn client_options(
+    link: &str,
+    properties: &SourceProperties,
+    config_dir: Option<&Path>,
+) -> Result<ClientOptions, String> {
+    let property = |key: &str| properties.0.get(key).cloned();
+    // The options of a login module can name the stores for an OAuth provider.
+    let login = property(node::SASL_JAAS_CONFIG.name()).filter(|text| !text.is_empty());
+    let modules = login.map(|text| jaas::parse(&text)).transpose().map_err(|why| format!("sasl.jaas.config: {why}"))?;
+    for (key, value) in properties.0.iter().chain(modules.iter().flatten().flat_map(|module| &module.options)) {
+        check_file(key, value, config_dir)?;
+    }
+    let millis = |key: &str, default: u32| match property(key).map_or(Ok(default), |text| text.trim().parse()) {
+        Ok(ms @ 1..) => Ok(Duration::from_millis(ms.into())),
+        _ => Err(format!("{key} must be a positive number of milliseconds")),
+    };
+    Ok(ClientOptions {
+        client_id: property(CLIENT_ID).unwrap_or_else(|| format!("raftsman-link-{link}")),
+        security: client_security(&format!("cluster link {link}"), &property)?,
+        connect_timeout: millis(CONNECT_TIMEOUT, 5_000)?,
+        request_timeout: millis(REQUEST_TIMEOUT, 30_000)?,
+        ..ClientOptions::default()
+    })
+}
+
+/// Otherwise a link could send any file of the broker as a token, or authenticate with the broker's key.
+fn check_file(key: &str, value: &str, config_dir: Option<&Path>) -> Result<(), String> {
+    let path = match value.trim().strip_prefix("file:") {
+        Some(url) if key.ends_with(".url") => url.strip_prefix("//").unwrap_or(url).replace("%20", " "),
+        _ if !value.is_empty() && (key.ends_with(".location") || key.starts_with("-D")) => value.to_owned(),
+        _ => return Ok(()),
+    };
+    let stays_inside = Path::new(&path).components().all(|part| part != Component::ParentDir);
+    if stays_inside && config_dir.is_some_and(|dir| !dir.as_os_str().is_empty() && Path::new(&path).starts_with(dir)) {
+        return Ok(());
+    }
+    Err(format!(
+        "{key} names a file outside of {0}: set {0} on every broker, and put the file in that directory",
+        node::LINK_CONFIG_DIR
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_must_be_in_the_allowed_directory() {
+        let check = |key: &str, value: &str, dir: Option<&str>| {
+            client_options("old", &SourceProperties([(key.into(), value.into())].into()), dir.map(Path::new))
+        };
+        for (key, form) in [
+            ("ssl.keystore.location", "PATH"),
+            ("sasl.oauthbearer.token.endpoint.url", "file://PATH"),
+            ("sasl.jaas.config", "OAuthBearerLoginModule required ssl.keystore.location=\"PATH\";"),
+        ] {
+            assert!(check(key, &form.replace("PATH", "/links/a"), Some("/links")).is_ok(), "{key}");
+            for (path, dir) in [
+                ("/links/a", None),
+                ("/links/a", Some("")),
+                ("/links/../a", Some("/links")),
+                ("/links2/a", Some("/links")),
+            ] {
+                assert!(
+                    check(key, &form.replace("PATH", path), dir).unwrap_err().contains("link.config.dir"),
+                    "{key} {path}"
+                );
+            }
+        }
+    }
+}

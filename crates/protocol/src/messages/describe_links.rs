@@ -1,0 +1,370 @@
+// Written by `cargo xtask codegen` from crates/protocol/schema: change the schema, not this file.
+
+//! The state of cluster links and their mirror topics. Raftsman's own API.
+
+use raftsman_types::Uuid;
+
+use crate::message::{check_decode_version, check_encode_version};
+use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Writer};
+
+/// API 32001, version 0.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct DescribeLinksRequest {
+    /// Version 0, nullable, default null.
+    pub name: Option<Str>,
+    /// Version 0.
+    pub is_local: bool,
+    /// Version 0.
+    pub includes_deleted: bool,
+}
+
+impl Message for DescribeLinksRequest {
+    const NAME: &'static str = "DescribeLinksRequest";
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=0;
+
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        check_decode_version::<Self>(version)?;
+        let value = Self { name: r.nullable_string(true)?, is_local: r.bool()?, includes_deleted: r.bool()? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        check_encode_version::<Self>(version)?;
+        w.nullable_string(self.name.as_ref(), true)?;
+        w.bool(self.is_local);
+        w.bool(self.includes_deleted);
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+const _: () = assert!(ApiKey::DescribeLinks as i16 == 32001);
+
+impl Request for DescribeLinksRequest {
+    const KEY: ApiKey = ApiKey::DescribeLinks;
+    type Response = DescribeLinksResponse;
+}
+
+/// API 32001, version 0.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct DescribeLinksResponse {
+    /// Version 0.
+    pub throttle_time_ms: i32,
+    /// Version 0.
+    pub error_code: i16,
+    /// Version 0, nullable, default null.
+    pub error_message: Option<Str>,
+    /// Version 0.
+    pub links: Vec<DescribedLink>,
+}
+
+impl Message for DescribeLinksResponse {
+    const NAME: &'static str = "DescribeLinksResponse";
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=0;
+
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        check_decode_version::<Self>(version)?;
+        let value = Self {
+            throttle_time_ms: r.i32()?,
+            error_code: r.i16()?,
+            error_message: r.nullable_string(true)?,
+            links: r.array(true, 41, |r| DescribedLink::decode(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        check_encode_version::<Self>(version)?;
+        w.i32(self.throttle_time_ms);
+        w.i16(self.error_code);
+        w.nullable_string(self.error_message.as_ref(), true)?;
+        w.array(&self.links, true, |w, value| value.encode(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+
+    fn throttle_time_ms(&self) -> i32 {
+        self.throttle_time_ms
+    }
+
+    fn set_throttle_time_ms(&mut self, throttle_time_ms: i32) {
+        self.throttle_time_ms = throttle_time_ms;
+    }
+
+    fn visit_errors(&self, visit: &mut dyn FnMut(i16)) {
+        visit(self.error_code);
+    }
+}
+
+/// Part of `DescribeLinksResponse`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DescribedLink {
+    /// Version 0.
+    pub name: Str,
+    /// Version 0.
+    pub state: Str,
+    /// Version 0.
+    pub bootstrap_servers: Str,
+    /// Version 0.
+    pub source_cluster_id: Str,
+    /// Version 0.
+    pub topic_pattern: Str,
+    /// Version 0.
+    pub group_pattern: Str,
+    /// Version 0.
+    pub skips_schemas: bool,
+    /// Version 0.
+    pub copies_acls: bool,
+    /// Version 0.
+    pub copies_quotas: bool,
+    /// Version 0.
+    pub bytes_per_second: i64,
+    /// Version 0.
+    pub copied_bytes: i64,
+    /// Version 0, default -1.
+    pub coordinator: i32,
+    /// Version 0, default -1.
+    pub last_sync_age_ms: i64,
+    /// Version 0, nullable, default null.
+    pub sync_error: Option<Str>,
+    /// Version 0.
+    pub notes: Vec<LinkNote>,
+    /// Version 0.
+    pub topics: Vec<DescribedMirror>,
+}
+
+impl Default for DescribedLink {
+    fn default() -> Self {
+        Self {
+            name: Str::default(),
+            state: Str::default(),
+            bootstrap_servers: Str::default(),
+            source_cluster_id: Str::default(),
+            topic_pattern: Str::default(),
+            group_pattern: Str::default(),
+            skips_schemas: false,
+            copies_acls: false,
+            copies_quotas: false,
+            bytes_per_second: 0,
+            copied_bytes: 0,
+            coordinator: -1,
+            last_sync_age_ms: -1,
+            sync_error: None,
+            notes: Vec::new(),
+            topics: Vec::new(),
+        }
+    }
+}
+
+impl DescribedLink {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            name: r.string(true)?,
+            state: r.string(true)?,
+            bootstrap_servers: r.string(true)?,
+            source_cluster_id: r.string(true)?,
+            topic_pattern: r.string(true)?,
+            group_pattern: r.string(true)?,
+            skips_schemas: r.bool()?,
+            copies_acls: r.bool()?,
+            copies_quotas: r.bool()?,
+            bytes_per_second: r.i64()?,
+            copied_bytes: r.i64()?,
+            coordinator: r.i32()?,
+            last_sync_age_ms: r.i64()?,
+            sync_error: r.nullable_string(true)?,
+            notes: r.array(true, 4, |r| LinkNote::decode(r, version))?,
+            topics: r.array(true, 28, |r| DescribedMirror::decode(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.string(&self.name, true)?;
+        w.string(&self.state, true)?;
+        w.string(&self.bootstrap_servers, true)?;
+        w.string(&self.source_cluster_id, true)?;
+        w.string(&self.topic_pattern, true)?;
+        w.string(&self.group_pattern, true)?;
+        w.bool(self.skips_schemas);
+        w.bool(self.copies_acls);
+        w.bool(self.copies_quotas);
+        w.i64(self.bytes_per_second);
+        w.i64(self.copied_bytes);
+        w.i32(self.coordinator);
+        w.i64(self.last_sync_age_ms);
+        w.nullable_string(self.sync_error.as_ref(), true)?;
+        w.array(&self.notes, true, |w, value| value.encode(w, version))?;
+        w.array(&self.topics, true, |w, value| value.encode(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `DescribeLinksResponse`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct LinkNote {
+    /// Version 0.
+    pub kind: Str,
+    /// Version 0.
+    pub subject: Str,
+    /// Version 0.
+    pub message: Str,
+}
+
+impl LinkNote {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self { kind: r.string(true)?, subject: r.string(true)?, message: r.string(true)? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.string(&self.kind, true)?;
+        w.string(&self.subject, true)?;
+        w.string(&self.message, true)?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `DescribeLinksResponse`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct DescribedMirror {
+    /// Version 0.
+    pub name: Str,
+    /// Version 0.
+    pub state: Str,
+    /// Version 0.
+    pub source_topic_id: Uuid,
+    /// Version 0.
+    pub mirror_epoch: i64,
+    /// Version 0.
+    pub partitions: Vec<DescribedMirrorPartition>,
+}
+
+impl DescribedMirror {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            name: r.string(true)?,
+            state: r.string(true)?,
+            source_topic_id: r.uuid()?,
+            mirror_epoch: r.i64()?,
+            partitions: r.array(true, 59, |r| DescribedMirrorPartition::decode(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.string(&self.name, true)?;
+        w.string(&self.state, true)?;
+        w.uuid(self.source_topic_id);
+        w.i64(self.mirror_epoch);
+        w.array(&self.partitions, true, |w, value| value.encode(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `DescribeLinksResponse`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DescribedMirrorPartition {
+    /// Version 0.
+    pub index: i32,
+    /// Version 0, default -1.
+    pub leader: i32,
+    /// Version 0, default -1.
+    pub leader_epoch: i32,
+    /// Version 0.
+    pub state: Str,
+    /// Version 0.
+    pub is_failed: bool,
+    /// Version 0, nullable, default null.
+    pub message: Option<Str>,
+    /// Version 0, default -1.
+    pub end_offset: i64,
+    /// Version 0, default -1.
+    pub source_end_offset: i64,
+    /// Version 0, default -1.
+    pub lag: i64,
+    /// Version 0, default -1.
+    pub last_response_age_ms: i64,
+    /// Version 0.
+    pub open_transactions: Vec<i64>,
+    /// Version 0.
+    pub is_verified: bool,
+    /// Version 0.
+    pub is_ready: bool,
+    /// Version 0.
+    pub complete_at_ms: i64,
+}
+
+impl Default for DescribedMirrorPartition {
+    fn default() -> Self {
+        Self {
+            index: 0,
+            leader: -1,
+            leader_epoch: -1,
+            state: Str::default(),
+            is_failed: false,
+            message: None,
+            end_offset: -1,
+            source_end_offset: -1,
+            lag: -1,
+            last_response_age_ms: -1,
+            open_transactions: Vec::new(),
+            is_verified: false,
+            is_ready: false,
+            complete_at_ms: 0,
+        }
+    }
+}
+
+impl DescribedMirrorPartition {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            index: r.i32()?,
+            leader: r.i32()?,
+            leader_epoch: r.i32()?,
+            state: r.string(true)?,
+            is_failed: r.bool()?,
+            message: r.nullable_string(true)?,
+            end_offset: r.i64()?,
+            source_end_offset: r.i64()?,
+            lag: r.i64()?,
+            last_response_age_ms: r.i64()?,
+            open_transactions: r.array(true, 8, Reader::i64)?,
+            is_verified: r.bool()?,
+            is_ready: r.bool()?,
+            complete_at_ms: r.i64()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i32(self.index);
+        w.i32(self.leader);
+        w.i32(self.leader_epoch);
+        w.string(&self.state, true)?;
+        w.bool(self.is_failed);
+        w.nullable_string(self.message.as_ref(), true)?;
+        w.i64(self.end_offset);
+        w.i64(self.source_end_offset);
+        w.i64(self.lag);
+        w.i64(self.last_response_age_ms);
+        w.array(&self.open_transactions, true, |w, value| {
+            w.i64(*value);
+            Ok(())
+        })?;
+        w.bool(self.is_verified);
+        w.bool(self.is_ready);
+        w.i64(self.complete_at_ms);
+        w.uvarint(0);
+        Ok(())
+    }
+}

@@ -1,0 +1,24 @@
+use raftsman_types::TopicIdPartition;
+
+use crate::{AppendError, MirrorChange, MirrorLog, ReplicaManager};
+
+impl ReplicaManager {
+    /// `None` unless this broker leads the partition and its topic is a read-only mirror.
+    pub fn mirror_log(&self, at: TopicIdPartition) -> Option<MirrorLog> {
+        self.partition(at)?.mirror_log()
+    }
+
+    /// Changes a mirror topic's log if its epochs and its end are still those of `based_on`. May block on the disk.
+    ///
+    /// # Errors
+    /// `NotLeaderOrFollower` if they are not, or if the mirror state does not allow the change. After
+    /// any error, some of the batches or markers may have been appended.
+    pub fn change_mirror(
+        &self,
+        at: TopicIdPartition,
+        based_on: MirrorLog,
+        change: &MirrorChange,
+    ) -> Result<(), AppendError> {
+        self.replica(at)?.change_mirror(based_on, change)
+    }
+}

@@ -1,0 +1,168 @@
+//! The leader of a mirror topic. Every write checks the mirror state under the replica's lock, so
+//! records of the source and of local clients never interleave.
+
+use std::sync::Arc;
+
+use bytes::BytesMut;
+use parking_lot::MutexGuard;
+use raftsman_log::TransactionMarker;
+use raftsman_metadata::LinkState;
+use raftsman_records::{RecordBatch, patch_base_offset_and_epoch};
+use raftsman_replication::IsrProposal;
+use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
+
+use super::{Partition, ReplicaState};
+use crate::settings::TopicSettings;
+use crate::{Acks, AppendError, Appended, MirrorChange, MirrorLog, RecordsDeleted};
+
+/// The most bytes in one append, unless a single batch is larger.
+const APPEND_BYTES: u64 = 1 << 20;
+
+impl Partition {
+    pub(super) fn check_not_mirrored(&self, settings: &TopicSettings) -> Result<(), AppendError> {
+        let Some(mirror) = &settings.mirror else { return Ok(()) };
+        let message = mirror.rejection(&self.topic);
+        Err(AppendError::Invalid { code: ErrorCode::PolicyViolation, message, records: Vec::new() })
+    }
+
+    /// A local transaction can include a mirror topic that has rejected its records. Its marker would
+    /// shift the offsets, and an error would keep the transaction open, so the marker is skipped.
+    pub(super) fn skip_marker_in_mirror(
+        &self,
+        state: &ReplicaState,
+        marker: &TransactionMarker,
+        leader_epoch: LeaderEpoch,
+    ) -> Result<Option<Appended>, AppendError> {
+        let settings = self.settings.read();
+        let Some(mirror) = &settings.mirror else { return Ok(None) };
+        match state.log.transaction_start(marker.producer_id) {
+            // Nothing has been copied yet, so the transaction is a local one.
+            Some(_) if mirror.state == LinkState::Adopting => Ok(None),
+            Some(_) => self.check_not_mirrored(&settings).map(|()| None),
+            None => Ok(Some(Appended {
+                base_offset: -1,
+                last_offset: -1,
+                log_append_time_ms: -1,
+                log_start_offset: state.start(),
+                leader_epoch,
+                duplicate: true,
+            })),
+        }
+    }
+
+    pub fn mirror_log(&self) -> Option<MirrorLog> {
+        let state = self.state.lock();
+        let end = state.log.log_end_offset();
+        Some(MirrorLog {
+            leader_epoch: self.serving(&state)?.0.machine.leader_epoch(),
+            mirror_epoch: self.settings.read().mirror.as_ref()?.epoch,
+            start: state.start(),
+            high_watermark: state.high_watermark,
+            end,
+            has_open_transaction: state.log.last_stable_offset() < end,
+        })
+    }
+
+    pub fn change_mirror(self: &Arc<Self>, based_on: MirrorLog, change: &MirrorChange) -> Result<(), AppendError> {
+        match change {
+            MirrorChange::Append(batches) => self.append_linked(based_on, batches),
+            MirrorChange::AdvanceStart(offset) => {
+                let state = self.lock_mirror(based_on, LinkState::follows)?;
+                let deleted =
+                    RecordsDeleted { before: state.high_watermark.min(*offset), leader_epoch: based_on.leader_epoch };
+                // Without a permit, the source's next response repeats the change.
+                if self.core.deletion_permit().is_some() {
+                    self.advance_start(state, deleted).map_err(|_| AppendError::Storage)?;
+                }
+                Ok(())
+            }
+            MirrorChange::BeginAt(offset) => self.begin_at(based_on, *offset),
+            MirrorChange::AbortTransactions => self.abort_transactions(based_on),
+        }
+    }
+
+    fn lock_mirror(
+        &self,
+        based_on: MirrorLog,
+        allows: fn(LinkState) -> bool,
+    ) -> Result<MutexGuard<'_, ReplicaState>, AppendError> {
+        let state = self.state.lock();
+        let (leader_epoch, _) = self.writable_epoch(&state, Acks::Leader)?;
+        let mirror_epoch = self.settings.read().mirror.as_ref().filter(|it| allows(it.state)).map(|it| it.epoch);
+        let is_unchanged = (leader_epoch, mirror_epoch, state.log.log_end_offset())
+            == (based_on.leader_epoch, Some(based_on.mirror_epoch), based_on.end);
+        if is_unchanged { Ok(state) } else { Err(AppendError::NotLeaderOrFollower) }
+    }
+
+    fn append_linked(
+        self: &Arc<Self>,
+        mut based_on: MirrorLog,
+        mut batches: &[RecordBatch],
+    ) -> Result<(), AppendError> {
+        let bytes_max = self.settings.read().log.segment_bytes.min(APPEND_BYTES) as usize;
+        while let Some(first) = batches.first() {
+            let (mut count, mut size) = (1, first.size_in_bytes());
+            while let Some(next) = batches.get(count).filter(|next| size + next.size_in_bytes() <= bytes_max) {
+                (count, size) = (count + 1, size + next.size_in_bytes());
+            }
+            // Followers could not receive it.
+            if size > self.core.config.batch_bytes_max {
+                let message = format!("a batch of {size} bytes exceeds socket.request.max.bytes: raise that setting");
+                return Err(AppendError::Invalid { code: ErrorCode::MessageTooLarge, message, records: Vec::new() });
+            }
+            if !self.directory().has_space(size, true) {
+                return Err(self.directory().disk_full_error());
+            }
+            let mut bytes = BytesMut::with_capacity(size);
+            for batch in &batches[..count] {
+                let position = bytes.len();
+                bytes.extend_from_slice(batch.bytes());
+                patch_base_offset_and_epoch(&mut bytes[position..], batch.base_offset(), based_on.leader_epoch);
+            }
+            let (state, now) = (self.lock_mirror(based_on, LinkState::copies)?, self.core.wall_time());
+            let leadership = self.writable_epoch(&state, Acks::All)?;
+            let appended =
+                self.write(state, Acks::All, leadership, now, |log, _| log.append_copied(bytes.freeze(), now));
+            self.traffic.appended(size, &appended);
+            (based_on.end, batches) = (appended?.last_offset + 1, &batches[count..]);
+        }
+        Ok(())
+    }
+
+    /// In the new epoch the followers find their logs out of range, and restart them at the same offset.
+    fn begin_at(self: &Arc<Self>, based_on: MirrorLog, offset: Offset) -> Result<(), AppendError> {
+        let (mut state, epoch) = (self.lock_mirror(based_on, LinkState::copies)?, based_on.leader_epoch);
+        if state.start() != based_on.end || offset <= based_on.end {
+            return Err(AppendError::NotLeaderOrFollower);
+        }
+        self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
+        // The epoch in the log keeps the replica from leading twice in that epoch.
+        let reset = state.log.reset_to(offset).and_then(|()| state.log.assign_epoch_start(epoch, offset));
+        state.cuts += 1;
+        state.high_watermark = state.log.log_end_offset();
+        self.log_start_uncertain(&mut state);
+        let request = IsrProposal::for_epoch_above(epoch, epoch);
+        state.epoch_request = Some(Box::new(request.clone()));
+        self.core.isr_queue.push(Arc::clone(self), request);
+        reset.inspect_err(|error| self.directory().log_failed(&self.core, error)).map_err(|_| AppendError::Storage)
+    }
+
+    fn abort_transactions(self: &Arc<Self>, mut based_on: MirrorLog) -> Result<(), AppendError> {
+        let producers = self.lock_mirror(based_on, LinkState::aborts_transactions)?.log.active_producers();
+        for producer in producers.iter().filter(|producer| producer.transaction_start >= 0) {
+            let marker = TransactionMarker {
+                producer_id: producer.id,
+                producer_epoch: producer.epoch,
+                committed: false,
+                coordinator_epoch: producer.coordinator_epoch.max(0),
+                bumps_epoch: false,
+            };
+            let (state, now) = (self.lock_mirror(based_on, LinkState::aborts_transactions)?, self.core.wall_time());
+            let leadership = self.writable_epoch(&state, Acks::All)?;
+            let appended =
+                self.write(state, Acks::All, leadership, now, |log, epoch| log.append_marker(&marker, epoch, now))?;
+            based_on.end = appended.last_offset + 1;
+        }
+        Ok(())
+    }
+}

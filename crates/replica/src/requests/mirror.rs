@@ -1,0 +1,26 @@
+use raftsman_records::RecordBatch;
+use raftsman_types::{LeaderEpoch, Offset};
+
+/// The leader's log of a mirror topic's partition, at one moment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MirrorLog {
+    pub leader_epoch: LeaderEpoch,
+    /// The epoch of the mirror state that the replica enforces.
+    pub mirror_epoch: i64,
+    pub start: Offset,
+    pub high_watermark: Offset,
+    pub end: Offset,
+    pub has_open_transaction: bool,
+}
+
+/// The only ways in which the leader's log of a mirror topic changes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum MirrorChange {
+    /// Appends the source's batches under this leader's epoch.
+    Append(Vec<RecordBatch>),
+    /// Deletes committed records that the source has deleted.
+    AdvanceStart(Offset),
+    /// Moves an empty log to a later offset. The replica leads again in the next leader epoch.
+    BeginAt(Offset),
+    AbortTransactions,
+}
