@@ -7,6 +7,8 @@ mod disk_faults;
 mod docker;
 mod ecosystem;
 mod kubernetes;
+mod links;
+mod platforms;
 mod power_cuts;
 mod quickstarts;
 mod released;

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | kcat | go | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
-#                   | helm | kubernetes | minio | azurite | prometheus | checkers
+#                   | helm | kubernetes | minio | azurite | prometheus | wheel | checkers | cross | qemu
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -32,6 +32,16 @@ conda_install() {
   touch "$stamp"
 }
 
+# pip_install FOLDER REQUIREMENTS
+pip_install() {
+  stamp=$target/python-$(sha256sum <"$2" | cut -c1-12)
+  [ -e "$stamp" ] && return
+  command -v python3 >/dev/null || apt_install python3
+  python3 -m venv "$target/$1" 2>/dev/null || { apt_install python3-venv; python3 -m venv "$target/$1"; }
+  "$target/$1/bin/pip" install --quiet --disable-pip-version-check -r "$2"
+  touch "$stamp"
+}
+
 # npm_install FOLDER PACKAGE...
 npm_install() {
   command -v npm >/dev/null || apt_install npm
@@ -54,12 +64,10 @@ apt_unpack() {
 
 case $1 in
   python)
-    stamp=$target/python-$(sha256sum <"$here/python/requirements.txt" | cut -c1-12)
-    [ -e "$stamp" ] && exit 0
-    command -v python3 >/dev/null || apt_install python3
-    python3 -m venv "$target/venv" 2>/dev/null || { apt_install python3-venv; python3 -m venv "$target/venv"; }
-    "$target/venv/bin/pip" install --quiet --disable-pip-version-check -r "$here/python/requirements.txt"
-    touch "$stamp"
+    pip_install venv "$here/python/requirements.txt"
+    ;;
+  wheel)
+    pip_install wheel "$here/../../packages/python/build-requirements.txt"
     ;;
   java)
     stamp=$target/java-$(sha256sum <"$here/java/pom.xml" | cut -c1-12)
@@ -91,6 +99,17 @@ case $1 in
     ;;
   checkers)
     conda_install checkers cargo-deny=0.19.0 mdbook=0.5.2 actionlint=1.7.12
+    ;;
+  cross)
+    # Zig is a C compiler that includes the headers of macOS.
+    conda_install cross rust{,-src,-std-aarch64-apple-darwin}=1.96.0 zig=0.13.0
+    ;;
+  qemu)
+    command -v aarch64-linux-gnu-gcc >/dev/null || apt_install gcc-aarch64-linux-gnu
+    [ -e /usr/aarch64-linux-gnu/include/stdio.h ] || apt_install libc6-dev-arm64-cross
+    command -v qemu-aarch64 >/dev/null || apt_install qemu-user
+    unshare --map-root-user --mount mount -t binfmt_misc none /proc/sys/fs/binfmt_misc \
+      || lack "a private binfmt_misc needs user namespaces and Linux 6.7"
     ;;
   faketime)
     command -v faketime >/dev/null || apt_install faketime

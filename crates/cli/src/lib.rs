@@ -11,7 +11,9 @@ mod demo;
 mod health;
 mod invocation;
 mod kubernetes;
+mod link;
 mod manual;
+mod platform;
 mod restore;
 mod schemas;
 mod secure;
@@ -19,6 +21,7 @@ mod server;
 mod server_process;
 mod storage;
 mod takeover;
+mod units;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -61,10 +64,11 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
     }
     match command {
         Command::Server(command) => Ok(server::run(&command, log_level)),
-        Command::Cluster(command) => Ok(cluster::run(command)),
+        Command::Cluster(command) => Ok(cluster::run(&command, log_level)),
         Command::Demo(command) => Ok(demo::run(command)),
         Command::Secure(command) => secure::run(&command),
         Command::Takeover(command) => takeover::run(&command, log_level),
+        Command::Link(command) => link::run(&command),
         Command::Health(command) => health::run(&command),
         Command::Balance(command) => balance::run(&command),
         Command::Topics(command) => deleted_topics::run(&command),

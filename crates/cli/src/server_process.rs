@@ -14,6 +14,7 @@ use raftsman_tools::kafka::key_value;
 use raftsman_tools::output::say;
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::platform::{ProcessContext, command_lines, process_context};
 use crate::server::ServerArguments;
 
 /// `raftsman kafka-server-start`.
@@ -64,11 +65,10 @@ pub fn start(arguments: ServerStartArguments, log_level: Option<&str>) -> Result
 
 /// Ends nodes on this machine in order, as SIGTERM does.
 pub fn stop(arguments: &ServerStopArguments) -> Result<ExitCode, Failure> {
-    let processes = fs::read_dir("/proc").map_err(Failure::system("cannot list processes"))?;
-    let ids = processes.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<i32>().ok());
     let mut stopped = 0;
-    for id in ids.filter(|id| is_wanted(*id, arguments)) {
-        let Some(pid) = Pid::from_raw(id) else { continue };
+    for (id, words) in command_lines().map_err(Failure::system("cannot list processes"))? {
+        let is_wanted = settings(&words, || process_context(id)).is_some_and(|found| is_selected(&found, arguments));
+        let Some(pid) = Pid::from_raw(id).filter(|_| is_wanted) else { continue };
         kill_process(pid, Signal::TERM).map_err(|error| Failure::Said(format!("cannot stop process {id}: {error}")))?;
         // Without flags all nodes on this machine are stopped, which may be more than the user
         // expects.
@@ -82,15 +82,6 @@ pub fn stop(arguments: &ServerStopArguments) -> Result<ExitCode, Failure> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Whether a process is a node, and one that is meant.
-fn is_wanted(id: i32, arguments: &ServerStopArguments) -> bool {
-    let process = PathBuf::from(format!("/proc/{id}"));
-    let Ok(words) = fs::read(process.join("cmdline")) else { return false };
-    let words: Vec<String> =
-        words.split(|byte| *byte == 0).map(|word| String::from_utf8_lossy(word).into_owned()).collect();
-    settings(&words, &process).is_some_and(|settings| is_selected(&settings, arguments))
-}
-
 fn is_selected(settings: &[(String, String)], arguments: &ServerStopArguments) -> bool {
     let value = |key: &str| settings.iter().rev().find(|(known, _)| known == key).map(|(_, value)| value.trim());
     let id = value("node.id").or_else(|| value("broker.id")).unwrap_or("1");
@@ -100,11 +91,9 @@ fn is_selected(settings: &[(String, String)], arguments: &ServerStopArguments) -
 }
 
 /// The settings in a process's `KAFKA_*` variables, in ascending precedence.
-fn environment_settings(process: &Path) -> Vec<(String, String)> {
-    // Only the environment of another user's process is unreadable, and that process cannot be stopped.
-    let variables = fs::read(process.join("environ")).unwrap_or_default();
+fn environment_settings(variables: &[String]) -> Vec<(String, String)> {
     let mut settings = Vec::new();
-    for (name, value) in String::from_utf8_lossy(&variables).split('\0').filter_map(|pair| pair.split_once('=')) {
+    for (name, value) in variables.iter().filter_map(|pair| pair.split_once('=')) {
         if let Some((key, has_cfg_prefix)) = environment::key_of(name, value) {
             settings.insert(if has_cfg_prefix { settings.len() } else { 0 }, (key, value.to_owned()));
         }
@@ -112,8 +101,8 @@ fn environment_settings(process: &Path) -> Vec<(String, String)> {
     settings
 }
 
-/// The settings of a node with this command line, `None` if it is none. `process` is its directory in `/proc`.
-fn settings(words: &[String], process: &Path) -> Option<Vec<(String, String)>> {
+/// The settings of a node with this command line, or `None` if the process is not a node.
+fn settings(words: &[String], context: impl FnOnce() -> Option<ProcessContext>) -> Option<Vec<(String, String)>> {
     let program = Path::new(words.first()?).file_name()?.to_str()?;
     let starts = match program {
         // Only --log-level can precede the command.
@@ -131,7 +120,8 @@ fn settings(words: &[String], process: &Path) -> Option<Vec<(String, String)>> {
     if !is_node {
         return None;
     }
-    let mut settings = environment_settings(process);
+    let ProcessContext { variables, directory } = context()?;
+    let mut settings = environment_settings(&variables);
     let mut words = words[starts..].iter().filter(|word| !word.is_empty());
     while let Some(word) = words.next() {
         match word.strip_prefix("--override") {
@@ -139,8 +129,7 @@ fn settings(words: &[String], process: &Path) -> Option<Vec<(String, String)>> {
             Some(pair) => settings.extend(key_value(pair.trim_start_matches('=')).ok()),
             None if word.starts_with('-') => {}
             None => {
-                let read =
-                    read_text(&process.join("cwd").join(word)).ok().and_then(|text| properties::parse(&text).ok());
+                let read = read_text(&directory.join(word)).ok().and_then(|text| properties::parse(&text).ok());
                 let read = read.into_iter().flatten().map(|property| (property.key, property.value));
                 // Overrides take precedence over the file, wherever they are on the command line.
                 settings.splice(0..0, read);
@@ -156,10 +145,10 @@ mod tests {
 
     #[test]
     fn a_node_id_from_the_environment_is_not_taken_for_the_default() {
-        let process = tempfile::tempdir().unwrap();
         for variables in ["KAFKA_NODE_ID=2", "KAFKA_BROKER_ID=2", "KAFKA_CFG_NODE_ID=2\0KAFKA_NODE_ID=1"] {
-            fs::write(process.path().join("environ"), variables).unwrap();
-            let found = settings(&["raftsman", "server"].map(str::to_owned), process.path()).unwrap();
+            let context =
+                ProcessContext { variables: variables.split('\0').map(str::to_owned).collect(), directory: "/".into() };
+            let found = settings(&["raftsman", "server"].map(str::to_owned), || Some(context)).unwrap();
             let stops = |id: &str| {
                 is_selected(&found, &ServerStopArguments { node_id: Some(id.to_owned()), process_role: None })
             };
@@ -170,11 +159,11 @@ mod tests {
     #[test]
     fn nodes_are_known_by_their_command_lines() {
         let folder = tempfile::tempdir().unwrap();
-        fs::create_dir(folder.path().join("cwd")).unwrap();
-        fs::write(folder.path().join("cwd/a.properties"), "node.id=7\nprocess.roles=broker\n").unwrap();
+        fs::write(folder.path().join("a.properties"), "node.id=7\nprocess.roles=broker\n").unwrap();
         let read = |line: &str| {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-            let found = settings(&words, folder.path())?;
+            let found =
+                settings(&words, || Some(ProcessContext { variables: Vec::new(), directory: folder.path().into() }))?;
             Some(found.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" "))
         };
         assert_eq!(read("/opt/raftsman server"), Some(String::new()));

@@ -1,4 +1,3 @@
-use std::fs;
 use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 
@@ -268,9 +267,13 @@ fn health_listener(settings: &Settings) -> Result<Option<(String, u16)>, ConfigE
 /// usually done to try it out, and `advertised.listeners` does not ask for the name.
 fn own_host(wants_name: bool) -> String {
     let resolves = |name: &str| (name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some());
-    let name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    match name.trim() {
+    match host_name().trim() {
         name if wants_name && !name.is_empty() && resolves(name) => name.to_owned(),
         _ => "localhost".to_owned(),
     }
+}
+
+/// This machine's name.
+pub fn host_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
 }

@@ -9,6 +9,7 @@ mod health;
 mod listeners;
 mod metrics;
 mod passwords;
+mod platform;
 mod proxy;
 mod registry;
 mod router;

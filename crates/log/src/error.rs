@@ -104,6 +104,12 @@ pub enum LogError {
         path.display()
     )]
     TopicIdMismatch { path: PathBuf, expected: TopicId, found: TopicId },
+    #[error(
+        "{} collides with {existing}, because the file system is case-insensitive: delete one of the two topics or \
+         move the log directory to a case-sensitive volume, then restart the broker",
+        path.display()
+    )]
+    CaseConflict { path: PathBuf, existing: String },
     /// Flushed data is damaged or missing. Nothing was truncated: restore the replica from another
     /// one, or move its directory away.
     #[error(
@@ -173,7 +179,7 @@ impl LogError {
 
     pub fn error_code(&self) -> ErrorCode {
         match self {
-            LogError::TopicIdMismatch { .. } => ErrorCode::InconsistentTopicId,
+            LogError::TopicIdMismatch { .. } | LogError::CaseConflict { .. } => ErrorCode::InconsistentTopicId,
             LogError::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
             LogError::StaleLeaderEpoch { .. } => ErrorCode::FencedLeaderEpoch,
             LogError::Storage(_)

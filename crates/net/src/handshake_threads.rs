@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use tokio::runtime::{Handle, Runtime};
 use tokio::task::JoinSet;
 
+use crate::platform::lower_priority;
 use crate::runtime::multi_thread;
 
 const THREADS_MAX: usize = 8;
@@ -100,15 +101,6 @@ async fn with_rests<T>(work: impl Future<Output = T>) -> T {
     .await
 }
 
-/// Only Linux has a niceness for each thread. Elsewhere the call would affect the whole process.
-fn lower_priority(niceness: i32) {
-    if cfg!(target_os = "linux")
-        && let Err(error) = rustix::process::nice(niceness)
-    {
-        tracing::warn!("handshakes run at the same priority as requests: {error}");
-    }
-}
-
 impl Drop for HandshakeThreads {
     fn drop(&mut self) {
         // An ordinary drop blocks, which is not allowed in a task.
@@ -118,11 +110,8 @@ impl Drop for HandshakeThreads {
     }
 }
 
-#[cfg(target_os = "linux")]
 #[cfg(test)]
 mod tests {
-    use rustix::process::getpriority_process;
-
     use super::*;
 
     #[tokio::test]
@@ -136,7 +125,10 @@ mod tests {
     }
 
     #[tokio::test]
+    #[cfg(target_os = "linux")]
     async fn only_the_threads_of_listeners_have_a_lower_priority() {
+        use rustix::process::getpriority_process;
+
         let own = getpriority_process(None).unwrap();
         let of = async |threads: HandshakeThreads| threads.run(async { Ok(getpriority_process(None)?) }).await.unwrap();
         assert_eq!(of(HandshakeThreads::for_listeners()).await, (own + LISTENERS_NICENESS).min(19));

@@ -27,6 +27,7 @@ mod liveness;
 mod log_rate;
 mod metrics;
 pub mod panics;
+mod platform;
 mod provisional;
 mod root_cause;
 pub mod runtime;

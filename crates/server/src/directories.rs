@@ -115,6 +115,8 @@ pub struct Directories {
     locked: Vec<LogDirectory>,
     /// The folder of some replica, if there is one.
     any_replica: Option<PathBuf>,
+    /// Whether any directory is on a case-insensitive file system.
+    pub(crate) is_case_insensitive: bool,
 }
 
 impl Directories {
@@ -140,6 +142,7 @@ impl Directories {
             match directories.prepare_one(path, &files, &mut random) {
                 Ok((locked, properties)) => {
                     directories.formatted.push((path.to_owned(), properties));
+                    directories.is_case_insensitive |= locked.is_case_insensitive();
                     directories.locked.push(locked);
                 }
                 Err(error) if error.is_failure() && metadata_log_dir != Some(path) => failures.push((path, error)),

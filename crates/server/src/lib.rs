@@ -21,6 +21,7 @@ mod node_security;
 #[cfg(test)]
 mod node_security_tests;
 mod panics;
+mod platform;
 mod remote;
 mod rest;
 mod running_settings;

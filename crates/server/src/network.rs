@@ -5,7 +5,6 @@
 //! listener an eighth, and segment files an eighth. The rest is for everything else.
 
 use std::collections::HashMap;
-use std::fs;
 use std::net::{IpAddr, ToSocketAddrs};
 use std::time::Duration;
 
@@ -15,6 +14,8 @@ use raftsman_controller::ListenerLimits;
 use raftsman_net::LimitsOfListener;
 use raftsman_settings::node;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+use crate::platform;
 
 /// The lowest default of `queued.max.request.bytes`, on machines with little memory.
 const QUEUED_MAX_BYTES_MIN: usize = 64 << 20;
@@ -39,28 +40,22 @@ impl Machine {
     /// Reads the limits of the process, its control group and the machine.
     pub(crate) fn detect() -> Machine {
         let open_files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-        let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
-        let group = read("/sys/fs/cgroup/memory.max").trim().parse().unwrap_or(u64::MAX);
-        let total = kib_of(&read("/proc/meminfo"), "MemTotal:").map_or(u64::MAX, |kib| kib.saturating_mul(1024));
         let data = getrlimit(Resource::Data).current.unwrap_or(u64::MAX);
         Machine {
             cores: std::thread::available_parallelism().map_or(1, usize::from),
             open_files: usize::try_from(open_files).unwrap_or(usize::MAX),
-            memory_bytes: usize::try_from(total.min(group).min(data)).unwrap_or(usize::MAX),
+            memory_bytes: usize::try_from(platform::memory_bytes().min(data)).unwrap_or(usize::MAX),
         }
     }
-}
-
-fn kib_of(meminfo: &str, name: &str) -> Option<u64> {
-    meminfo.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next()?.parse().ok())
 }
 
 /// Raises the limit of open files to the highest that is allowed. Many systems start programs with
 /// a limit of 1024, although the program may raise it.
 pub(crate) fn raise_open_files() {
     let limit = getrlimit(Resource::Nofile);
-    if limit.current != limit.maximum
-        && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum })
+    let current = platform::open_files_max(limit);
+    if limit.current != current
+        && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, ..limit })
     {
         tracing::warn!("the limit of open files cannot be raised and stays at {:?}: {error}", limit.current);
     }

@@ -39,6 +39,10 @@ pub enum Need {
     Azurite,
     /// For `promtool`.
     Prometheus,
+    /// Rust for other targets, and a C compiler for macOS.
+    CrossCompiler,
+    /// An emulator and a C compiler for ARM64 Linux.
+    Qemu,
 }
 
 impl Need {
@@ -71,6 +75,8 @@ impl Need {
             Need::Minio => "minio",
             Need::Azurite => "azurite",
             Need::Prometheus => "prometheus",
+            Need::CrossCompiler => "cross",
+            Need::Qemu => "qemu",
         };
         let output = Command::new("bash").arg(repository().join("tests/compat/install.sh")).arg(name).output();
         let output = output.map_err(|error| format!("bash cannot be started: {error}"))?;

@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use std::{fs, io};
+use std::{io, mem, ptr};
 
 use futures::stream::{self, BoxStream, SelectAll, StreamExt};
 use raftsman_net::runtime::{block_on, current_thread};
@@ -128,7 +128,10 @@ async fn fatal_signal(mut signals: BoxStream<'static, EndSignal>) -> Option<EndS
 
 /// Whether the process runs under `nohup`. A handler would undo that.
 fn is_hangup_ignored() -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let ignored = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-    ignored.is_some_and(|mask| mask & 1 != 0)
+    #[expect(unsafe_code, reason = "there is no safe binding that only reads a signal's action")]
+    // SAFETY: all zeros are a valid `sigaction`, and without a new action the call only writes to `action`.
+    unsafe {
+        let mut action: libc::sigaction = mem::zeroed();
+        libc::sigaction(libc::SIGHUP, ptr::null(), &raw mut action) == 0 && action.sa_sigaction == libc::SIG_IGN
+    }
 }

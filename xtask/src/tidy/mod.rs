@@ -1,8 +1,10 @@
 //! `cargo xtask tidy`: checks the dependencies between crates, that pure code is pure, that only
-//! `net` has sockets, the sizes of files and functions, that shipped code has no stubs, that every
+//! `net` has sockets, that only `platform` modules depend on the operating system,
+//! the sizes of files and functions, that shipped code has no stubs, that every
 //! test is run, that standard terms are used, and that the patches in `tests/bugs` still apply.
 
 mod dependencies;
+mod platforms;
 mod purity;
 mod shipped;
 mod sizes;
@@ -29,6 +31,7 @@ pub fn run(root: &Path) -> ExitCode {
         dependencies::check(root).unwrap_or_else(|error| vec![format!("cannot check the crate table: {error}")]);
     findings.extend(purity::check(&files));
     findings.extend(sockets::check(&files));
+    findings.extend(platforms::check(&files));
     findings.extend(sizes::check(&files));
     findings.extend(shipped::check(&files));
     findings.extend(unrun_tests::check(&files));

@@ -9,10 +9,10 @@
 //!
 //! [`ReplicaManager::is_in_contact`]: raftsman_replica::ReplicaManager::is_in_contact
 
-mod boot_id;
 mod controller;
 mod credentials;
 mod image;
+mod platform;
 mod publisher;
 mod registration;
 mod removals;
@@ -22,11 +22,11 @@ mod status;
 mod tests;
 mod watch;
 
-pub use boot_id::kernel_boot_id;
 pub(crate) use controller::ForwardOutcome;
 pub use controller::{ControllerClient, ControllerError, ProducerIds};
 pub use credentials::MetadataCredentials;
 pub use image::MetadataCache;
+pub use platform::kernel_boot_id;
 pub use publisher::MetadataSubscriber;
 pub(crate) use publisher::Publisher;
 pub(crate) use registration::Registration;

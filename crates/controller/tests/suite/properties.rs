@@ -236,6 +236,20 @@ proptest! {
 }
 
 #[test]
+fn names_that_differ_in_case_collide_only_on_a_case_insensitive_file_system() {
+    for (is_case_insensitive, expected) in [(false, ErrorCode::None), (true, ErrorCode::InvalidTopicException)] {
+        let mut world = three_brokers();
+        world.settings.is_case_insensitive = is_case_insensitive;
+        assert_eq!(creation_error(&mut world, "Orders", 1, 1), ErrorCode::None);
+        assert_eq!(creation_error(&mut world, "Orders", 1, 1), ErrorCode::TopicAlreadyExists);
+        for name in ["orders", "ORDERS", "__Consumer_Offsets", "__Cluster_Metadata"] {
+            assert_eq!(creation_error(&mut world, name, 1, 1), expected, "{name}");
+        }
+        assert_eq!(creation_error(&mut world, "__consumer_offsets", 1, 1), ErrorCode::None);
+    }
+}
+
+#[test]
 fn a_large_change_is_cut_into_entries_that_are_each_valid() {
     let mut world = three_brokers();
     let create = world.create_topic(new_topic("large", 9_000, 3, &[]), false);

@@ -16,6 +16,7 @@ mod feed;
 mod group;
 pub(crate) mod groups;
 pub(crate) mod guard;
+pub(crate) mod links;
 pub(crate) mod login;
 pub(crate) mod page;
 pub(crate) mod produce;
@@ -97,7 +98,7 @@ impl Parts {
             api_timeout: ANSWER_TIMEOUT,
             ..ClientOptions::default()
         };
-        let own_name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+        let own_name = raftsman_config::host_name();
         Parts {
             logins: options.needs_login.then(|| Logins::new(broker.config.node_id, Passwords::new(broker))),
             node_id: broker.config.node_id,

@@ -5,6 +5,7 @@ use rustix::time::{ClockId, clock_gettime};
 
 use super::page::Page;
 use super::table::{CPU_SECONDS, MAX_FILES, OPEN_FILES, RESIDENT_BYTES, START_TIME};
+use crate::platform;
 
 /// Adds what the system says about the process. What it does not say is left out.
 pub(super) fn write(page: &mut Page, started: SystemTime) {
@@ -12,21 +13,16 @@ pub(super) fn write(page: &mut Page, started: SystemTime) {
     let cpu = clock_gettime(ClockId::ProcessCPUTime);
     let cpu = Duration::new(u64::try_from(cpu.tv_sec).unwrap_or(0), u32::try_from(cpu.tv_nsec).unwrap_or(0));
     page.value(&CPU_SECONDS, cpu.as_secs_f64());
-    if let Some(resident) = std::fs::read_to_string("/proc/self/status").ok().as_deref().and_then(resident_bytes) {
+    if let Some(resident) = platform::resident_bytes() {
         page.value(&RESIDENT_BYTES, resident);
     }
-    if let Ok(open) = std::fs::read_dir("/proc/self/fd") {
+    if let Ok(open) = std::fs::read_dir(platform::DESCRIPTORS) {
         // One of them is this folder.
         page.value(&OPEN_FILES, open.count().saturating_sub(1));
     }
     if let Some(limit) = getrlimit(Resource::Nofile).current {
         page.value(&MAX_FILES, limit);
     }
-}
-
-fn resident_bytes(status: &str) -> Option<u64> {
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
-    Some(line.trim().strip_suffix("kB")?.trim_end().parse::<u64>().ok()? * 1024)
 }
 
 #[cfg(test)]

@@ -76,6 +76,7 @@ pub struct LogDirectory {
     volumes: [Mutex<Arc<dyn Volume>>; 2],
     has_volume_failed: AtomicBool,
     file_syncs_at_once: usize,
+    is_case_insensitive: bool,
     journal: Arc<Journal>,
     metrics: DirectoryMetrics,
     _lock: Box<dyn FileLock>,
@@ -106,6 +107,7 @@ impl LogDirectory {
             file_syncs_at_once: volumes[0].file_syncs_at_once(),
             volumes: volumes.map(Mutex::new),
             has_volume_failed: AtomicBool::new(false),
+            is_case_insensitive: fs.exists(&path.join(LOCK_NAME.to_ascii_uppercase())).context("check", &path)?,
             journal: Arc::new(Journal::new(Arc::clone(&fs), path.clone())),
             metrics: DirectoryMetrics::default(),
             fs,
@@ -120,6 +122,19 @@ impl LogDirectory {
 
     pub fn path(&self) -> &Path {
         &self.path
+    }
+
+    /// Whether `meta.properties` exists. It disappears when the disk is unmounted or the directory is removed.
+    ///
+    /// # Errors
+    /// The directory cannot be read.
+    pub fn has_meta_properties(&self) -> std::io::Result<bool> {
+        self.fs.exists(&self.path.join(crate::meta_file::NAME))
+    }
+
+    /// Whether names that differ only in case refer to the same file, as they do by default on macOS.
+    pub fn is_case_insensitive(&self) -> bool {
+        self.is_case_insensitive
     }
 
     pub fn metrics(&self) -> &DirectoryMetrics {

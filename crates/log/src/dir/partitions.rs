@@ -67,6 +67,23 @@ impl LogDirectory {
         self.path.join(format!("{topic}-{partition}"))
     }
 
+    /// Checks that a [partition's path](Self::partition_path) does not lead to the directory of a topic
+    /// whose name differs only in case.
+    ///
+    /// # Errors
+    /// `CaseConflict`, or storage.
+    pub fn check_case(&self, path: &Path) -> Result<(), LogError> {
+        if !self.is_case_insensitive || !self.fs.exists(path).context("check", path)? {
+            return Ok(());
+        }
+        let name = path.file_name().unwrap_or_default();
+        let entries = self.fs.list(&self.path).context("list", &self.path)?;
+        match entries.into_iter().find(|entry| name != entry.name.as_str() && name.eq_ignore_ascii_case(&entry.name)) {
+            Some(existing) => Err(LogError::CaseConflict { path: path.to_owned(), existing: existing.name }),
+            None => Ok(()),
+        }
+    }
+
     /// A path for a copy of a partition that is in another log directory:
     /// `<topic>-<partition>.<id>-future`. `None` if that name is too long for a file system.
     pub fn future_path(&self, topic: &str, partition: i32, id: TopicId) -> Result<Option<PathBuf>, DirectoryError> {

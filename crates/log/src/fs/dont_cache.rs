@@ -3,10 +3,7 @@ use std::fs;
 use std::io::{self, IoSlice};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rustix::io::{Errno, ReadWriteFlags};
-
-/// `RWF_DONTCACHE`, since Linux 6.14. Most system headers do not have it yet.
-const DONTCACHE: ReadWriteFlags = ReadWriteFlags::from_bits_retain(0x80);
+use rustix::io::Errno;
 
 /// A write that asks the kernel not to keep the data in its page cache.
 type FlaggedWrite = dyn Fn(&fs::File, &[IoSlice<'_>], u64) -> rustix::io::Result<usize> + Send + Sync;
@@ -25,21 +22,11 @@ impl fmt::Debug for DontCache {
     }
 }
 
-impl Default for DontCache {
-    fn default() -> DontCache {
-        DontCache::by(flagged)
-    }
-}
-
-pub(super) fn flagged(file: &fs::File, slices: &[IoSlice<'_>], offset: u64) -> rustix::io::Result<usize> {
-    rustix::io::pwritev2(file, slices, offset, DONTCACHE)
-}
-
 impl DontCache {
     pub(super) fn by(
         write: impl Fn(&fs::File, &[IoSlice<'_>], u64) -> rustix::io::Result<usize> + Send + Sync + 'static,
     ) -> DontCache {
-        DontCache { works: AtomicBool::new(cfg!(target_os = "linux")), write: Box::new(write) }
+        DontCache { works: AtomicBool::new(true), write: Box::new(write) }
     }
 
     /// Whether the flag is usable: it has not been refused so far.

@@ -11,6 +11,7 @@ use std::path::Path;
 use rustix::fs::FlockOperation;
 
 use super::FileLock;
+use super::platform::{Platform, whole_file};
 
 #[derive(Debug)]
 pub(super) struct RealLock(#[expect(dead_code, reason = "held for its locks, which closing releases")] File);
@@ -18,22 +19,16 @@ pub(super) struct RealLock(#[expect(dead_code, reason = "held for its locks, whi
 impl FileLock for RealLock {}
 
 impl RealLock {
-    pub(super) fn take(path: &Path) -> io::Result<RealLock> {
+    pub(super) fn take(path: &Path, platform: &dyn Platform) -> io::Result<RealLock> {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
-        #[cfg(target_os = "linux")]
-        lock_records(&file)?;
+        platform.lock_records(&file)?;
         // Kafka removes the file when it stops, and a lock on a removed file excludes nobody.
         if file.metadata()?.nlink() == 0 {
             return Err(io::ErrorKind::WouldBlock.into());
         }
         Ok(RealLock(file))
     }
-}
-
-fn whole_file() -> libc::flock {
-    let (l_type, l_whence) = (libc::F_WRLCK as libc::c_short, libc::SEEK_SET as libc::c_short);
-    libc::flock { l_type, l_whence, l_start: 0, l_len: 0, l_pid: 0 }
 }
 
 /// Whether there is a record lock on a file. Takes none, and does not create the file.
@@ -49,28 +44,9 @@ pub(crate) fn is_locked(path: &Path) -> io::Result<bool> {
     if result == 0 { Ok(lock.l_type != libc::F_UNLCK as libc::c_short) } else { Err(io::Error::last_os_error()) }
 }
 
-/// Takes a record lock that belongs to the open file. The classic kind belongs to the process, which
-/// loses it when it closes any descriptor of the file, as a refused second attempt does.
-#[cfg(target_os = "linux")]
-fn lock_records(file: &File) -> io::Result<()> {
-    let whole_file = whole_file();
-    #[expect(unsafe_code, reason = "rustix has no binding of this command")]
-    // SAFETY: the call only reads `whole_file`, and the descriptor is open as long as `file`.
-    let result = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const whole_file) };
-    if result == 0 {
-        return Ok(());
-    }
-    let error = io::Error::last_os_error();
-    match error.raw_os_error() {
-        Some(libc::EACCES) => Err(io::ErrorKind::WouldBlock.into()),
-        // Sandboxes that emulate Linux may know only the classic kind.
-        Some(libc::EINVAL) => Ok(rustix::fs::fcntl_lock(file, FlockOperation::NonBlockingLockExclusive)?),
-        _ => Err(error),
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use super::super::platform::NATIVE;
     use super::*;
 
     type Lock = fn(&File) -> rustix::io::Result<()>;
@@ -83,12 +59,12 @@ mod tests {
             let directory = tempfile::tempdir().expect("a directory");
             let path = directory.path().join(".lock");
             let open = || File::create(&path).expect("opened");
-            let refusal = || RealLock::take(&path).err().map(|error| error.kind());
+            let refusal = || RealLock::take(&path, NATIVE).err().map(|error| error.kind());
             let theirs = open();
             lock(&theirs).expect("free");
             assert_eq!(refusal(), Some(io::ErrorKind::WouldBlock));
             drop(theirs);
-            let ours = RealLock::take(&path).expect("free again");
+            let ours = RealLock::take(&path, NATIVE).expect("free again");
             assert_eq!(refusal(), Some(io::ErrorKind::WouldBlock));
             assert!(lock(&open()).is_err(), "the refused attempt has released nothing");
             drop(ours);

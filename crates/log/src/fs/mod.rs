@@ -7,6 +7,7 @@ mod dont_cache;
 mod links;
 mod lock;
 mod open_files;
+mod platform;
 mod real;
 mod volume;
 

@@ -1,7 +1,5 @@
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, IoSlice};
-#[cfg(target_os = "linux")]
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
@@ -10,18 +8,19 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use raftsman_types::WallTime;
-use rustix::io::{Errno, ReadWriteFlags};
 
 use super::dont_cache::DontCache;
 use super::links::{Link, check_link};
 use super::lock::RealLock;
+use super::platform::{NATIVE, Platform, Portable};
 use super::volume::{Devices, RealVolume};
 use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
 
 /// The operating system's files. Each log directory has its own instance, because it remembers what
 /// the directory's file system supports. Clones share that.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct RealFs {
+    platform: &'static dyn Platform,
     dont_cache: Arc<DontCache>,
     devices: Arc<Devices>,
 }
@@ -41,24 +40,29 @@ struct RealFile {
     file: fs::File,
     is_direct: bool,
     caches_writes: AtomicBool,
+    platform: &'static dyn Platform,
     dont_cache: Arc<DontCache>,
-}
-
-/// Switches direct I/O on or off. Returns whether the file system agreed.
-#[cfg(target_os = "linux")]
-fn set_direct(file: &fs::File, is_direct: bool) -> bool {
-    use rustix::fs::{OFlags, fcntl_setfl};
-    fcntl_setfl(file, if is_direct { OFlags::DIRECT } else { OFlags::empty() }).is_ok()
-}
-
-#[cfg(not(target_os = "linux"))]
-fn set_direct(_file: &fs::File, _is_direct: bool) -> bool {
-    false
 }
 
 impl RealFs {
     pub fn new() -> RealFs {
-        RealFs::default()
+        RealFs::on(NATIVE)
+    }
+
+    /// Uses only the calls that macOS has too, so that tests can run those code paths on Linux.
+    pub fn portable() -> RealFs {
+        RealFs::on(&Portable)
+    }
+
+    fn on(platform: &'static dyn Platform) -> RealFs {
+        let dont_cache = DontCache::by(move |file, slices, offset| platform.write_uncached(file, slices, offset));
+        RealFs { platform, dont_cache: Arc::new(dont_cache), devices: Arc::default() }
+    }
+}
+
+impl Default for RealFs {
+    fn default() -> RealFs {
+        RealFs::new()
     }
 }
 
@@ -82,11 +86,12 @@ impl FileSystem for RealFs {
         if mode != OpenMode::Read {
             self.devices.record(&file.metadata()?);
         }
-        let is_direct = mode == OpenMode::Direct && set_direct(&file, true);
+        let is_direct = mode == OpenMode::Direct && self.platform.set_direct(&file, true);
         Ok(Arc::new(RealFile {
             file,
             is_direct,
             caches_writes: AtomicBool::new(false),
+            platform: self.platform,
             dont_cache: Arc::clone(&self.dont_cache),
         }))
     }
@@ -163,11 +168,11 @@ impl FileSystem for RealFs {
 
     fn open_volume(&self, path: &Path) -> io::Result<Arc<dyn Volume>> {
         self.devices.record(&fs::metadata(path)?);
-        Ok(Arc::new(RealVolume::open(path, Arc::clone(&self.devices))?))
+        Ok(Arc::new(RealVolume::open(path, Arc::clone(&self.devices), self.platform)?))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
-        Ok(Box::new(check_link(path, RealLock::take(path))?))
+        Ok(Box::new(check_link(path, RealLock::take(path, self.platform))?))
     }
 }
 
@@ -204,24 +209,11 @@ impl RealFile {
         }
         if caches && whole_pages > 0 {
             // Otherwise the next fsync could find gigabytes to write, and the disk would count as stalled.
-            begin_write_back(&self.file, offset, whole_pages as u64);
+            self.platform.begin_write_back(&self.file, offset, whole_pages as u64);
         }
         Ok(())
     }
 }
-
-/// Starts the write-back of a range; a length of 0 means up to the end of the file. The result is
-/// ignored because this is a hint: the next fsync still reports any write error.
-#[cfg(target_os = "linux")]
-fn begin_write_back(file: &fs::File, offset: u64, length: u64) {
-    let (offset, length) = (offset.cast_signed(), length.cast_signed());
-    #[expect(unsafe_code, reason = "there is no safe binding of this call")]
-    // SAFETY: it takes no pointers, and the descriptor is open as long as `file`.
-    let _begun = unsafe { libc::sync_file_range(file.as_raw_fd(), offset, length, libc::SYNC_FILE_RANGE_WRITE) };
-}
-
-#[cfg(not(target_os = "linux"))]
-fn begin_write_back(_file: &fs::File, _offset: u64, _length: u64) {}
 
 /// The first `bytes` of the slices, or fewer if that takes more slices than one call accepts.
 fn first_bytes<'a>(slices: &'a [IoSlice<'_>], mut bytes: usize) -> Vec<IoSlice<'a>> {
@@ -246,32 +238,13 @@ impl File for RealFile {
         }
     }
 
-    #[cfg(target_os = "linux")]
     fn read_at_without_waiting(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        let mut slices = [io::IoSliceMut::new(buffer)];
-        let read = || rustix::io::preadv2(&self.file, &mut slices, offset, ReadWriteFlags::NOWAIT);
-        match rustix::io::retry_on_intr(read) {
-            // A kernel before 4.14, or a file system that does not report what is in memory.
-            Err(Errno::OPNOTSUPP | Errno::INVAL | Errno::NOSYS) => Err(ErrorKind::Unsupported.into()),
-            read => Ok(read?),
-        }
+        self.platform.read_cached(&self.file, buffer, offset)
     }
 
-    #[cfg(not(target_os = "linux"))]
-    fn read_at_without_waiting(&self, _buffer: &mut [u8], _offset: u64) -> io::Result<usize> {
-        Err(ErrorKind::Unsupported.into())
-    }
-
-    /// `sendfile` to `/dev/null` fills the page cache without copying a byte. `POSIX_FADV_WILLNEED` would
-    /// not wait, and takes more than twice the CPU because it fills the cache page by page.
-    #[cfg(target_os = "linux")]
     fn load(&self, offset: u64, length: usize) -> io::Result<()> {
-        use std::os::unix::fs::FileTypeExt;
-        let is_device = |null: &fs::File| null.metadata().is_ok_and(|found| found.file_type().is_char_device());
-        let null = OpenOptions::new().write(true).open("/dev/null").ok().filter(is_device);
-        let sent = null.and_then(|null| rustix::fs::sendfile(null, &self.file, Some(&mut { offset }), length).ok());
-        let sent = sent.unwrap_or(0);
-        super::read_and_discard(self, offset + sent as u64, length - sent)
+        let loaded = self.platform.load(&self.file, offset, length);
+        super::read_and_discard(self, offset + loaded as u64, length - loaded)
     }
 
     fn cache_writes(&self, caches: bool) {
@@ -284,7 +257,7 @@ impl File for RealFile {
         }
         match self.file.write_all_at(bytes, offset) {
             // The file system needs another alignment.
-            Err(error) if error.kind() == ErrorKind::InvalidInput && set_direct(&self.file, false) => {
+            Err(error) if error.kind() == ErrorKind::InvalidInput && self.platform.set_direct(&self.file, false) => {
                 self.file.write_all_at(bytes, offset)
             }
             written => written,
@@ -301,11 +274,7 @@ impl File for RealFile {
     }
 
     fn preallocate(&self, length: u64) -> io::Result<()> {
-        use rustix::fs::FallocateFlags;
-        match rustix::fs::fallocate(&self.file, FallocateFlags::KEEP_SIZE, 0, length) {
-            Err(Errno::OPNOTSUPP | Errno::NOSYS) => Ok(()),
-            outcome => Ok(outcome?),
-        }
+        self.platform.preallocate(&self.file, length)
     }
 
     fn length(&self) -> io::Result<u64> {
@@ -313,7 +282,7 @@ impl File for RealFile {
     }
 
     fn begin_write_back(&self) {
-        begin_write_back(&self.file, 0, 0);
+        self.platform.begin_write_back(&self.file, 0, 0);
     }
 
     fn sync_data(&self) -> io::Result<()> {
@@ -325,9 +294,10 @@ impl File for RealFile {
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
-    use super::super::dont_cache::flagged;
+    use rustix::io::Errno;
+
     #[cfg(target_os = "linux")]
-    use super::super::volume::kernel_version;
+    use super::super::platform::linux::kernel_version;
     use super::*;
 
     /// Large enough for the flag to be used, with a partial page at each end.
@@ -352,7 +322,6 @@ mod tests {
     }
 
     #[test]
-    #[cfg(target_os = "linux")]
     fn a_refused_flag_is_replaced_by_plain_writes_and_not_tried_again() {
         for refusal in [Errno::OPNOTSUPP, Errno::INVAL, Errno::NOSYS] {
             let place = tempfile::tempdir().unwrap();
@@ -377,7 +346,6 @@ mod tests {
     }
 
     #[test]
-    #[cfg(target_os = "linux")]
     fn a_leaders_writes_stay_in_the_page_cache_and_a_followers_do_not() {
         let place = tempfile::tempdir().unwrap();
         let (fs, asked) = with(|file, slices, offset| rustix::io::pwritev(file, slices, offset));
@@ -390,7 +358,6 @@ mod tests {
     }
 
     #[test]
-    #[cfg(target_os = "linux")]
     fn a_late_refusal_of_the_flag_loses_nothing_and_other_errors_do_not_disable_it() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("a");
@@ -415,6 +382,22 @@ mod tests {
         assert_eq!(asked.load(Ordering::Relaxed), 2, "small writes are plain ones");
     }
 
+    #[test]
+    fn the_portable_fallbacks_store_the_same_bytes_and_report_what_they_cannot_do() {
+        let (place, fs) = (tempfile::tempdir().unwrap(), RealFs::portable());
+        for mode in [OpenMode::Create, OpenMode::Direct] {
+            let path = place.path().join(format!("{mode:?}"));
+            let file = fs.open(&path, mode).unwrap();
+            file.preallocate(1 << 20).unwrap();
+            file.write_all_at(&content(1), 0).unwrap();
+            file.begin_write_back();
+            file.load(OFFSET, LARGE).unwrap();
+            assert_eq!(std::fs::read(&path).unwrap(), content(1));
+            assert_eq!(file.read_at_without_waiting(&mut [0], 0).unwrap_err().kind(), ErrorKind::Unsupported);
+        }
+        assert_eq!(fs.open_volume(place.path()).unwrap().sync().unwrap_err().kind(), ErrorKind::Unsupported);
+    }
+
     /// Uses the kernel's own flag, if the kernel and the file system of one of these directories
     /// support it. Elsewhere the same bytes must be written without it.
     #[test]
@@ -424,7 +407,7 @@ mod tests {
         for place in [std::env::temp_dir(), std::env::current_dir().unwrap()] {
             let Ok(place) = tempfile::tempdir_in(&place) else { continue };
             let path = place.path().join("a");
-            let (fs, asked) = with(flagged);
+            let (fs, asked) = with(|file, slices, offset| NATIVE.write_uncached(file, slices, offset));
             let file = fs.open(&path, OpenMode::Create).unwrap();
             file.write_all_at(&content(7), OFFSET).unwrap();
             assert!(asked.load(Ordering::Relaxed) > 0);

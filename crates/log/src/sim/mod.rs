@@ -123,6 +123,11 @@ impl MemoryFs {
         self.state().handles_left = handles;
     }
 
+    /// Makes names that differ only in case refer to the same file.
+    pub fn make_case_insensitive(&self) {
+        self.state().is_case_insensitive = true;
+    }
+
     /// Sets the modification time of files written from now on.
     pub fn set_now(&self, now: WallTime) {
         self.state().now = now;
@@ -174,6 +179,7 @@ impl FileSystem for MemoryFs {
         state.change(FaultTarget::Write)?;
         let mut id = ROOT;
         for name in names(path)? {
+            let name = state.stored_name(id, name);
             id = match state.directory(id)?.get(&name) {
                 Some(child) => *child,
                 None => {

@@ -29,6 +29,7 @@ pub(super) struct FsState {
     pub(super) capacity: Option<u64>,
     /// Whether the file system reports which files are cold.
     pub(super) reports_cold: bool,
+    pub(super) is_case_insensitive: bool,
     /// Threads that read a cold file.
     pub(super) waited: Vec<ThreadId>,
     /// Paths of the open handles, their limit, and how many more may be opened regardless of how
@@ -94,6 +95,7 @@ impl Default for FsState {
             changes: 0,
             capacity: None,
             reports_cold: true,
+            is_case_insensitive: false,
             waited: Vec::new(),
             handles: Arc::default(),
             handles_max: usize::MAX,
@@ -260,7 +262,7 @@ impl FsState {
     pub(super) fn find(&self, path: &Path) -> io::Result<u64> {
         let mut id = ROOT;
         for name in names(path)? {
-            id = *self.directory(id)?.get(&name).ok_or(ErrorKind::NotFound)?;
+            id = *self.directory(id)?.get(&self.stored_name(id, name)).ok_or(ErrorKind::NotFound)?;
         }
         Ok(id)
     }
@@ -271,9 +273,18 @@ impl FsState {
         let name = names.pop().ok_or(ErrorKind::InvalidInput)?;
         let mut id = ROOT;
         for name in names {
-            id = *self.directory(id)?.get(&name).ok_or(ErrorKind::NotFound)?;
+            id = *self.directory(id)?.get(&self.stored_name(id, name)).ok_or(ErrorKind::NotFound)?;
         }
-        Ok((id, name))
+        Ok((id, self.stored_name(id, name)))
+    }
+
+    /// The spelling that an existing entry of a directory has for this name.
+    pub(super) fn stored_name(&self, directory: u64, name: String) -> String {
+        if !self.is_case_insensitive {
+            return name;
+        }
+        let mut names = self.directory(directory).into_iter().flat_map(BTreeMap::keys);
+        names.find(|stored| stored.eq_ignore_ascii_case(&name)).cloned().unwrap_or(name)
     }
 
     pub(super) fn directory(&self, id: u64) -> io::Result<&BTreeMap<String, u64>> {

@@ -210,7 +210,9 @@ impl Partition {
         if copied.start != position.start || copied.flushed < position.flushed {
             return Ok(None);
         }
-        next.log.take_over(&state.log, target.files.partition_path(&self.topic, self.at.partition))?;
+        let path = target.files.partition_path(&self.topic, self.at.partition);
+        target.files.check_case(&path)?;
+        next.log.take_over(&state.log, path)?;
         // Until the copy's new name is durable, a crash brings the old log back. That may need its
         // journal, which keeps its entries only as long as this lock is held.
         if next.log.flushed_offset() < position.flushed

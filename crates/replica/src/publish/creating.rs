@@ -121,6 +121,15 @@ impl ReplicaManager {
         if !directory.files.file_system().exists(path).unwrap_or(true) {
             return true;
         }
+        if let Err(error) = directory.files.check_case(path) {
+            if error.is_out_of_files() {
+                directory.out_of_files(&self.inner.core, &error);
+                self.inner.pending_replicas.lock().insert(at);
+            } else {
+                tracing::error!("cannot create a replica: {error}");
+            }
+            return false;
+        }
         let found: Vec<TopicIdPartition> = self
             .inner
             .partitions

@@ -19,13 +19,13 @@ use crate::{Acks, AppendOrigin, Clock, RemoteConfig, SystemClock};
 const OTHER: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([8; 16])), partition: 0 };
 const THIRD: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([6; 16])), partition: 0 };
 
-fn delete(image: &mut MetadataImage, topic_id: TopicId) {
+pub(super) fn delete(image: &mut MetadataImage, topic_id: TopicId) {
     let deleted_at = WallTime(image.version as i64);
     image.replay_record(&MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at: WallTime(i64::MAX) });
     image.replay_record(&MetadataRecord::DeleteTopic { topic_id });
 }
 
-fn undelete(image: &mut MetadataImage, name: &str) {
+pub(super) fn undelete(image: &mut MetadataImage, name: &str) {
     let deleted = image.deleted_topics.remove(&AT.topic_id).unwrap();
     let next = |state: &Arc<PartitionImage>| {
         Arc::new(PartitionImage { leader_epoch: state.leader_epoch.next(), ..PartitionImage::clone(state) })
@@ -34,7 +34,7 @@ fn undelete(image: &mut MetadataImage, name: &str) {
     image.replay_record(&MetadataRecord::MarkUndeleted { topic_id: AT.topic_id, partitions: 1 });
 }
 
-fn folders(broker: &Broker) -> Vec<String> {
+pub(super) fn folders(broker: &Broker) -> Vec<String> {
     let entries = broker.fs.list(Path::new("/a")).unwrap().into_iter();
     entries.filter(|entry| entry.is_directory).map(|entry| entry.name).collect()
 }

@@ -153,6 +153,7 @@ pub(crate) fn controller_config(
                 node::CONTROLLER_QUOTA_WINDOW_NUM,
                 node::CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS,
             )?,
+            is_case_insensitive: directories.is_case_insensitive,
             initial_users: initial_users(config)?,
             tokens: TokenSettings {
                 key: token_key(settings),

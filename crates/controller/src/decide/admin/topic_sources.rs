@@ -14,7 +14,7 @@ use rand::Rng;
 use super::allowance::Allowance;
 use super::call::Call;
 use super::configs::check_tiering;
-use super::create_topics::{Plan, add_topic, check_name, plan};
+use super::create_topics::{Plan, add_topic, check_case, check_name, plan};
 use crate::decide::brokers::producer_ids::raise_to;
 use crate::decide::context::{Draft, RequestError, refusal};
 use crate::decide::partitions::assignment::{check_limits, first_state};
@@ -102,6 +102,7 @@ fn undelete(
         }
         _ => error,
     })?;
+    check_case(call.context, draft.image(), name)?;
     check_tiering(call.context, draft.image(), &Settings::new(), &kept.settings)?;
     deleted::check_holders(call.context, &kept)?;
     let partitions = kept.topic.partitions.len();

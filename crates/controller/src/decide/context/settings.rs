@@ -20,6 +20,8 @@ pub struct ClusterSettings {
     /// reconnect earlier to a broker that it found dead, and would have to wait for its new leader.
     pub leader_rebalance_delay: Duration,
     pub delete_topic: bool,
+    /// Whether this node's file system is case-insensitive. Those of the brokers are assumed to be alike.
+    pub is_case_insensitive: bool,
     /// How long a deleted topic can be brought back.
     pub deleted_topic_retention_ms: i64,
     /// `controller.quota.window.*`.
@@ -41,6 +43,7 @@ impl Default for ClusterSettings {
             auto_leader_rebalance: true,
             leader_rebalance_delay: Duration::from_secs(10),
             delete_topic: true,
+            is_case_insensitive: false,
             deleted_topic_retention_ms: 3_600_000,
             quota_window: Window::default(),
             initial_users: ScramUsers::new(),

@@ -129,8 +129,13 @@ fn deferred_appends_are_read_from_memory() {
 
 #[test]
 fn real_files_outside_the_page_cache_can_be_read() {
+    read_outside_the_page_cache(RealFs::new());
+    read_outside_the_page_cache(RealFs::portable());
+}
+
+fn read_outside_the_page_cache(fs: RealFs) {
     let place = tempfile::tempdir().expect("a directory");
-    let fs: Arc<dyn FileSystem> = Arc::new(RealFs::new());
+    let fs: Arc<dyn FileSystem> = Arc::new(fs);
     let path: PathBuf = place.path().join("real-0");
     let config = LogConfig { segment_bytes: 2 << 20, ..small_segments() };
     let (mut log, _) = Log::open(fs.clone(), path.clone(), TOPIC_ID, config, true, 0, NOW).expect("opened");

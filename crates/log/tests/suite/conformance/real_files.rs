@@ -13,17 +13,26 @@ use raftsman_types::{LeaderEpoch, Offset};
 use super::rig::{NOW, TOPIC_ID, batch, read_all, small_segments};
 
 fn open(directory: &LogDirectory, config: &LogConfig, clean: bool, recovery_point: Offset) -> Log {
-    let fs: Arc<dyn FileSystem> = Arc::new(RealFs::new());
+    let fs = Arc::clone(directory.file_system());
     let path = directory.partition_path("real", 0);
     Log::open(fs, path, TOPIC_ID, config.clone(), clean, recovery_point, NOW).expect("opened").0
 }
 
 #[test]
 fn all_operations_work_on_a_real_disk() {
+    run_all_operations(RealFs::new);
+}
+
+#[test]
+fn all_operations_work_with_the_portable_fallbacks() {
+    run_all_operations(RealFs::portable);
+}
+
+fn run_all_operations(real_fs: fn() -> RealFs) {
     let place = tempfile::tempdir().expect("a directory");
     let config = LogConfig { segment_bytes: 200_000, ..small_segments() };
-    let directory = LogDirectory::open(Arc::new(RealFs::new()), place.path().join("logs")).expect("opened");
-    let second = LogDirectory::open(Arc::new(RealFs::new()), place.path().join("logs"));
+    let directory = LogDirectory::open(Arc::new(real_fs()), place.path().join("logs")).expect("opened");
+    let second = LogDirectory::open(Arc::new(real_fs()), place.path().join("logs"));
     assert!(matches!(second, Err(DirectoryError::InUse { .. })));
 
     let mut log = open(&directory, &config, true, 0);
@@ -49,7 +58,7 @@ fn all_operations_work_on_a_real_disk() {
     // Simulates a kill that left garbage at the end.
     let mut names = list(&directory.partition_path("real", 0), ".log");
     let last = names.pop().expect("a segment");
-    let file = RealFs::new().open(Path::new(&last), raftsman_log::fs::OpenMode::ReadWrite).expect("opened");
+    let file = real_fs().open(Path::new(&last), raftsman_log::fs::OpenMode::ReadWrite).expect("opened");
     file.write_all_at(&[0xff; 100], file.length().expect("a length")).expect("written");
     let mut log = open(&directory, &config, false, half);
     assert_eq!(log.log_end_offset(), half + 2);
@@ -66,7 +75,7 @@ fn all_operations_work_on_a_real_disk() {
     assert_eq!(directory.retired_partitions().expect("listed"), std::slice::from_ref(&retired));
     assert!(directory.remove_retired(&retired, 100).expect("removed") && !retired.exists());
     drop(directory);
-    LogDirectory::open(Arc::new(RealFs::new()), place.path().join("logs")).expect("the lock is free again");
+    LogDirectory::open(Arc::new(real_fs()), place.path().join("logs")).expect("the lock is free again");
 }
 
 /// On tmpfs, and wherever else syncing the whole volume is not reliable, each log is synced by

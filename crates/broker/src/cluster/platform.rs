@@ -1,0 +1,42 @@
+//! The boot id, which each operating system reports differently.
+
+use std::io;
+use std::process::Command;
+
+/// The id of the kernel's current boot. If a process restarts during the same boot, the page cache
+/// is still there, even after an unclean stop. Empty if the system does not provide it, which
+/// counts as a new boot each time.
+pub fn kernel_boot_id() -> String {
+    let id = if cfg!(target_os = "linux") {
+        std::fs::read_to_string("/proc/sys/kernel/random/boot_id")
+    } else {
+        output_of("/usr/sbin/sysctl", &["-n", "kern.bootsessionuuid"])
+    };
+    match id {
+        Ok(id) => id.trim().to_owned(),
+        Err(error) => {
+            tracing::warn!("the kernel's boot id is not known: {error}");
+            String::new()
+        }
+    }
+}
+
+fn output_of(program: &str, arguments: &[&str]) -> io::Result<String> {
+    let output = Command::new(program).args(arguments).output()?;
+    if !output.status.success() {
+        return Err(io::Error::other(format!("{program} failed: {}", String::from_utf8_lossy(&output.stderr).trim())));
+    }
+    String::from_utf8(output.stdout).map_err(io::Error::other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// An error message would be the same after a reboot, and so would hide it.
+    #[test]
+    fn only_a_successful_command_provides_the_portable_boot_id() {
+        assert_eq!(output_of("sh", &["-c", "echo id; echo warning >&2"]).unwrap(), "id\n");
+        assert!(output_of("sh", &["-c", "echo unknown oid; exit 1"]).is_err());
+    }
+}

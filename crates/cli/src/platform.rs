@@ -1,0 +1,97 @@
+//! Inspects the processes of this machine.
+
+#[cfg(target_os = "linux")]
+pub(crate) use linux::{command_lines, process_context};
+#[cfg(not(target_os = "linux"))]
+pub(crate) use portable::{command_lines, process_context};
+
+/// The process id and the arguments, starting with the program.
+type CommandLine = (i32, Vec<String>);
+
+pub(crate) struct ProcessContext {
+    /// The environment, as `NAME=value`.
+    pub(crate) variables: Vec<String>,
+    /// The working directory.
+    pub(crate) directory: std::path::PathBuf,
+}
+
+#[cfg(target_os = "linux")]
+mod linux {
+    use std::{fs, io};
+
+    use super::{CommandLine, ProcessContext};
+
+    pub(crate) fn command_lines() -> io::Result<Vec<CommandLine>> {
+        let ids = fs::read_dir("/proc")?.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
+        Ok(ids.map(|id| (id, read_words(id, "cmdline"))).collect())
+    }
+
+    #[expect(clippy::unnecessary_wraps, reason = "the portable version can fail")]
+    pub(crate) fn process_context(id: i32) -> Option<ProcessContext> {
+        Some(ProcessContext { variables: read_words(id, "environ"), directory: format!("/proc/{id}/cwd").into() })
+    }
+
+    /// A file is unreadable only if the process has ended or belongs to another user.
+    fn read_words(id: i32, file: &str) -> Vec<String> {
+        let bytes = fs::read(format!("/proc/{id}/{file}")).unwrap_or_default();
+        String::from_utf8_lossy(&bytes).split_terminator('\0').map(str::to_owned).collect()
+    }
+}
+
+#[cfg(any(test, not(target_os = "linux")))]
+mod portable {
+    use std::ffi::OsString;
+    use std::io;
+
+    use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System, UpdateKind};
+
+    use super::{CommandLine, ProcessContext};
+
+    pub(crate) fn command_lines() -> io::Result<Vec<CommandLine>> {
+        let mut system = System::new().map_err(|error| io::Error::other(error.to_string()))?;
+        let wanted = ProcessRefreshKind::nothing().without_tasks().with_cmd(UpdateKind::Always);
+        if system.refresh_processes_specifics(ProcessesToUpdate::All, false, wanted) == 0 {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+        Ok(system.processes().iter().map(|(id, process)| (id.as_u32().cast_signed(), texts(process.cmd()))).collect())
+    }
+
+    pub(crate) fn process_context(id: i32) -> Option<ProcessContext> {
+        let (mut system, id) = (System::new().ok()?, Pid::from_u32(id.cast_unsigned()));
+        let wanted = ProcessRefreshKind::nothing().with_environ(UpdateKind::Always).with_cwd(UpdateKind::Always);
+        system.refresh_processes_specifics(ProcessesToUpdate::Some(&[id]), false, wanted);
+        let process = system.process(id)?;
+        Some(ProcessContext { variables: texts(process.environ()), directory: process.cwd()?.to_owned() })
+    }
+
+    fn texts(words: &[OsString]) -> Vec<String> {
+        words.iter().map(|word| word.to_string_lossy().into_owned()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+    use std::process::{Command, Stdio};
+
+    use super::*;
+
+    #[test]
+    fn the_native_and_the_portable_version_find_arguments_environment_and_directory() {
+        let directory = tempfile::tempdir().unwrap();
+        let words = ["/bin/sh", "-c", "echo; read line", "my server.properties"];
+        let mut command = Command::new(words[0]);
+        command.args(&words[1..]).env_clear().env("KAFKA_NODE_ID", "2").current_dir(&directory);
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        child.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+        let id = child.id().cast_signed();
+        for lines in [command_lines(), portable::command_lines()] {
+            assert_eq!(lines.unwrap().into_iter().find(|line| line.0 == id).unwrap().1, words);
+        }
+        for context in [process_context(id).unwrap(), portable::process_context(id).unwrap()] {
+            assert_eq!(context.variables, ["KAFKA_NODE_ID=2"]);
+            assert_eq!(context.directory.canonicalize().unwrap(), directory.path().canonicalize().unwrap());
+        }
+        child.wait().unwrap();
+    }
+}

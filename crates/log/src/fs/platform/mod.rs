@@ -1,0 +1,71 @@
+//! The file operations that only Linux has, and their fallbacks for other systems.
+
+#[cfg(target_os = "linux")]
+pub(super) mod linux;
+
+use std::fmt::Debug;
+use std::fs::File;
+use std::io::{self, ErrorKind, IoSlice};
+
+use rustix::io::Errno;
+
+#[cfg(target_os = "linux")]
+pub(super) const NATIVE: &dyn Platform = &linux::Linux;
+#[cfg(not(target_os = "linux"))]
+pub(super) const NATIVE: &dyn Platform = &Portable;
+
+/// Syncs the whole volume that a directory is on.
+pub(super) type VolumeSync = fn(&File) -> io::Result<()>;
+
+/// The provided methods are the fallbacks. They cost speed but not durability.
+pub(super) trait Platform: Debug + Sync {
+    /// Switches direct I/O on or off. Returns whether the file system agreed.
+    fn set_direct(&self, _file: &File, _is_direct: bool) -> bool {
+        false
+    }
+
+    /// Writes some of the bytes, and asks the kernel not to keep them in its page cache.
+    fn write_uncached(&self, _file: &File, _slices: &[IoSlice<'_>], _offset: u64) -> rustix::io::Result<usize> {
+        Err(Errno::NOSYS)
+    }
+
+    /// Starts the write-back of a range; a length of 0 means up to the end of the file. This is a
+    /// hint: the next fsync still reports any write error.
+    fn begin_write_back(&self, _file: &File, _offset: u64, _length: u64) {}
+
+    /// Reads only what is in the page cache.
+    fn read_cached(&self, _file: &File, _buffer: &mut [u8], _offset: u64) -> io::Result<usize> {
+        Err(ErrorKind::Unsupported.into())
+    }
+
+    /// Loads the start of a range into the page cache without copying it. Returns the bytes loaded.
+    fn load(&self, _file: &File, _offset: u64, _length: usize) -> usize {
+        0
+    }
+
+    /// Reserves disk space without changing the file's length, if the file system supports that.
+    fn preallocate(&self, _file: &File, _length: u64) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// `None` unless a sync of this directory's volume waits for the disk and reports errors.
+    fn volume_sync(&self, _directory: &File) -> io::Result<Option<VolumeSync>> {
+        Ok(None)
+    }
+
+    /// Excludes record locks from a file that has an `flock`. On macOS and the BSDs, the `flock`
+    /// already does.
+    fn lock_records(&self, _file: &File) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Portable;
+
+impl Platform for Portable {}
+
+pub(super) fn whole_file() -> libc::flock {
+    let (l_type, l_whence) = (libc::F_WRLCK as libc::c_short, libc::SEEK_SET as libc::c_short);
+    libc::flock { l_type, l_whence, l_start: 0, l_len: 0, l_pid: 0 }
+}

@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# Compiles and runs Raftsman for other platforms. First run tests/compat/install.sh with `cross`, and for ARM64 with `qemu`.
+# usage: cross.sh check-macos | build-arm64 | run-arm64 ARGUMENT...
+set -euo pipefail
+root=$(cd "$(dirname "$0")/../.." && pwd)
+target=${CARGO_TARGET_DIR:-$root/target}
+tools=$target/compat/cross/bin
+arm64=aarch64-unknown-linux-gnu
+
+cross_cargo() {
+  cd "$root"
+  RUSTC=$tools/rustc CARGO_INCREMENTAL=0 "$tools/cargo" "$@" --locked --keep-going --package raftsman-cli --target-dir "$target/cross"
+}
+
+case ${1:-} in
+  check-macos)
+    # Zig rejects the flags that the cc crate passes to Apple's compiler.
+    export CRATE_CC_NO_DEFAULTS=1 ZIG_GLOBAL_CACHE_DIR=$target/cross/zig ZIG_LOCAL_CACHE_DIR=$target/cross/zig
+    export CC_aarch64_apple_darwin="zig cc -target aarch64-macos -fno-sanitize=undefined" AR_aarch64_apple_darwin="zig ar"
+    PATH=$PATH:$tools RUSTFLAGS="-D warnings" cross_cargo check --target aarch64-apple-darwin
+    ;;
+  build-arm64)
+    export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc CFLAGS_aarch64_unknown_linux_gnu=-O0
+    # Optimizing these would take longer than the demo.
+    profile=()
+    for crate in log metadata records replica replication settings types; do
+      profile+=(--config "profile.dev.package.raftsman-$crate.opt-level=0")
+    done
+    # The toolchain has only the source of this target's standard library. Debug assertions are too slow for an emulator.
+    RUSTC_BOOTSTRAP=1 RUSTFLAGS="-C debug-assertions=off" cross_cargo build -Z build-std --target "$arm64" "${profile[@]}" \
+      --config profile.dev.package.core.opt-level=1 --config profile.dev.package.std.opt-level=1
+    ;;
+  run-arm64)
+    # The program starts copies of itself, so the kernel has to hand ARM64 programs to qemu. The rule matches the type and
+    # machine in their ELF header, and exists only in the new namespace.
+    rule=":arm64:M:16:\x03\x00\xb7\x00::$(command -v qemu-aarch64):"
+    # The default processor has pointer authentication, which is slow to emulate.
+    export QEMU_LD_PREFIX=/usr/aarch64-linux-gnu QEMU_CPU=neoverse-n1
+    # shellcheck disable=SC2016
+    exec unshare --map-root-user --mount sh -ec '
+      mount -t binfmt_misc none /proc/sys/fs/binfmt_misc
+      printf %s "$0" >/proc/sys/fs/binfmt_misc/register
+      exec "$@"' "$rule" "$target/cross/$arm64/debug/raftsman" "${@:2}"
+    ;;
+  *)
+    echo "cross.sh: unknown command '${1:-}': see its first lines" >&2
+    exit 2
+    ;;
+esac

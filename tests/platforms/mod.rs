@@ -1,0 +1,41 @@
+//! The program compiles for macOS, and runs on an emulated ARM64 Linux.
+
+use std::process::Command;
+
+use raftsman_client::NewTopic;
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, execute, repository, require};
+
+fn cross(arguments: &[&str]) {
+    let script = repository().join("tests/platforms/cross.sh");
+    execute(Command::new("bash").arg(script).args(arguments)).unwrap_or_else(|error| panic!("{error}"));
+}
+
+#[test]
+#[ignore = "long: checks all crates for another target"]
+fn the_program_passes_cargo_check_for_macos() {
+    require(&[Need::CrossCompiler]);
+    cross(&["check-macos"]);
+}
+
+/// The demo fails if a record is lost, duplicated or reordered.
+#[test]
+#[ignore = "long: builds all crates for another target"]
+fn the_demo_loses_nothing_on_arm64_linux() {
+    require(&[Need::CrossCompiler, Need::Qemu]);
+    cross(&["build-arm64"]);
+    cross(&["run-arm64", "demo", "--kills", "3", "--partitions", "3", "--rate", "30"]);
+}
+
+#[test]
+fn a_node_that_finds_its_directory_case_insensitive_rejects_colliding_topics() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    let data = cluster.node(1).data();
+    std::fs::create_dir_all(&data).unwrap();
+    // The node probes the file system with this spelling of its lock file.
+    std::os::unix::fs::symlink(".lock", data.join(".LOCK")).unwrap();
+    cluster.start_nodes();
+    cluster.tools().create_topic("orders", 1, 1);
+    let topic = NewTopic { name: "Orders".to_owned(), ..NewTopic::default() };
+    let error = cluster.tools().ask(async |client| client.create_topic(&topic, false).await).unwrap_err().to_string();
+    assert!(error.contains("collides with topic 'orders'"), "{error}");
+}
