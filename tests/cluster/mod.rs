@@ -24,6 +24,7 @@ pub mod proxy;
 pub mod registry;
 mod schemas;
 mod takeover;
+mod temporary;
 mod tools;
 mod transactions;
 mod undelete;

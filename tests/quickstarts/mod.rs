@@ -30,6 +30,7 @@ fn follow(path: &str) {
     shell
         .args(["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "timeout", "600", "bash", "-c"])
         .arg(document.script());
+    shell.env("PYTHONPATH", repository().join("packages/python"));
     let output = shell.current_dir(folder.path()).env("PATH", path_variable).output().expect("a shell can be started");
     let printed = String::from_utf8_lossy(&output.stdout);
     let errors = String::from_utf8_lossy(&output.stderr);

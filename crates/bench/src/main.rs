@@ -14,6 +14,7 @@ mod failover;
 mod groups;
 mod growth;
 mod idle;
+mod link;
 mod load;
 mod log;
 mod meter;
@@ -32,6 +33,7 @@ mod stalls;
 mod startup;
 mod steady;
 mod takeover;
+mod temporary;
 mod tiering;
 mod transactions;
 mod validation;
@@ -49,9 +51,10 @@ use crate::report::Result;
 /// The name, purpose and function of a benchmark without arguments.
 type Standard = (&'static str, &'static str, fn() -> Result);
 
-const STANDARD: [Standard; 8] = [
+const STANDARD: [Standard; 9] = [
     ("counts", "allocations, copies, thread sleeps and CPU of a Produce, a Fetch and an idle second", counts::run),
     ("startup", "time from the start of a node to its first acknowledged record", startup::run),
+    ("temporary", "startup and first use of a three-node test cluster, next to Apache Kafka", temporary::run),
     ("failover", "time from the kill of a leader to the next acknowledgement", failover::run),
     ("stalls", "gaps between acknowledgements under steady load without faults", stalls::run),
     ("transactions", "rate, latency and failover of transactions, next to Apache Kafka", transactions::run),
@@ -128,6 +131,8 @@ enum Alone {
     },
     /// Time from the start on the directories of a stopped Apache Kafka to the first acknowledgement
     Takeover(takeover::Options),
+    /// CPU, memory and lag of a cluster link next to MirrorMaker 2, and the time to promote
+    Link(link::Options),
     /// Reading from the bucket, latency while copying, replacing a node, and memory, against MinIO
     Tiering(tiering::Options),
     /// Lookups by id and loading of the schema registry, next to another registry
@@ -186,6 +191,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Replicas { replicas, threads, directory } => replicas::run(replicas, threads, &directory),
         Alone::Rolling { partitions, records_a_second } => rolling::run(partitions, records_a_second),
         Alone::Takeover(options) => takeover::run(&options),
+        Alone::Link(options) => link::run(&options),
         Alone::Tiering(options) => tiering::run(&options),
         Alone::Registry(options) => registry::run(&options),
         Alone::Validation { rounds } => validation::run(rounds),

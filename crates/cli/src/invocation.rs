@@ -63,7 +63,10 @@ const MISSING: &[(&str, &str)] = &[
     ("kafka-verifiable-share-consumer", "use Kafka's tool, which works with this cluster"),
     ("connect-distributed", "Kafka Connect is a separate program, which works with this cluster"),
     ("connect-standalone", "Kafka Connect is a separate program, which works with this cluster"),
-    ("connect-mirror-maker", "MirrorMaker is a separate program, which works with this cluster"),
+    (
+        "connect-mirror-maker",
+        "MirrorMaker is a separate program, which works with this cluster; see also raftsman link",
+    ),
     ("trogdor", "Trogdor is not included; `raftsman demo` kills nodes under load"),
     (
         "zookeeper-shell",
@@ -133,7 +136,9 @@ pub fn words(called: impl Iterator<Item = OsString>) -> Vec<OsString> {
         exact.or_else(|| longer.next().filter(|_| name.len() > 1 && longer.next().is_none()))
     };
     let tool_name = tool.get_name().to_owned();
-    for word in words.iter_mut().skip(2) {
+    // The words after `--` belong to another program.
+    let runs_command = tool.get_arguments().any(clap::Arg::is_last_set);
+    for word in words.iter_mut().skip(2).take_while(|word| !runs_command || **word != "--") {
         let Some(text) = word.to_str() else { continue };
         let (flag, value) = text.split_at(text.find('=').unwrap_or(text.len()));
         if let Some((_, _, other)) = REWRITTEN.iter().find(|(tool, known, _)| *tool == tool_name && *known == flag) {
@@ -274,6 +279,7 @@ mod tests {
                 "raftsman kafka-json-schema-console-producer -topic t",
                 "raftsman kafka-console-producer --line-reader=JsonSchemaMessageReader --topic t",
             ),
+            ("raftsman cluster -temp -- java -version --no", "raftsman cluster --temporary -- java -version --no"),
             ("raftsman", "raftsman"),
         ] {
             assert_eq!(read(line), expected, "{line}");

@@ -28,7 +28,7 @@ pub struct ServerArguments {
 
 /// Runs the node until a signal starts a controlled shutdown, or until the node fails.
 pub fn run(arguments: &ServerArguments, log_level: Option<&str>) -> ExitCode {
-    // Before any thread: a node that belongs to `cluster` or `demo` ends with it.
+    // A node that belongs to `cluster` or `demo` ends with it.
     if let Err(error) = crate::cluster::die_with_parent() {
         raftsman_tools::output::complain!("this node may outlive the cluster that started it: {error}");
     }
@@ -40,6 +40,7 @@ pub fn run(arguments: &ServerArguments, log_level: Option<&str>) -> ExitCode {
 }
 
 fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
+    raftsman_net::listener::inherit_sockets().map_err(Failure::system("cannot use the inherited sockets"))?;
     let (path, overrides) = (arguments.properties.as_deref(), &arguments.overrides);
     let (config, warnings) = ServerConfig::load(path, overrides, process_environment())?;
     print_warnings(&warnings);

@@ -31,6 +31,7 @@ mod released;
 mod running_command;
 #[cfg(feature = "simulation")]
 pub mod simulation;
+mod temporary_cluster;
 mod tools;
 mod wait;
 
@@ -52,5 +53,6 @@ pub use protection::Protection;
 pub use raftsman_client::{CommitFloor, Found, History, Indeterminate, Outcome, Reads, Verdict};
 pub use released::{RELEASE_WITHOUT_JOURNAL, RELEASES, released_binary};
 pub use running_command::{RunningCommand, is_alive, signal_process};
+pub use temporary_cluster::{TemporaryCluster, produce_consume_and_transact};
 pub use tools::Tools;
 pub use wait::{PATIENCE, timed_out, try_wait_until, try_wait_until_some, wait_until, wait_until_some};

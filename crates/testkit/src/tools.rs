@@ -52,7 +52,7 @@ impl Tools {
         self.ask_within(ANSWER_PATIENCE, call)
     }
 
-    fn ask_within<T>(
+    pub(crate) fn ask_within<T>(
         &self,
         timeout: Duration,
         call: impl AsyncFnOnce(&Client) -> Result<T, ClientError>,

@@ -36,7 +36,8 @@ pub fn check_kind(directory: &Path, is_secure: bool) -> Result<(), String> {
 pub fn add_listeners(layouts: &mut [NodeLayout]) {
     for layout in layouts {
         let (clients, controller) = (layout.place.clients, layout.place.controller);
-        let brokers = SocketAddr::new(controller.ip(), controller.port() + TO_BROKER_PORTS);
+        let brokers =
+            layout.brokers.unwrap_or_else(|| SocketAddr::new(controller.ip(), controller.port() + TO_BROKER_PORTS));
         let advertised = format!("CLIENTS://{clients},NODES://{brokers}");
         if let Some((_, listeners)) = layout.settings.iter_mut().find(|(key, _)| key == node::LISTENERS.name()) {
             *listeners = format!("{advertised},CONTROLLER://{controller}");

@@ -55,7 +55,7 @@ impl NodeLayout {
         self.address_in(node::HTTP_PROXY_LISTENER)
     }
 
-    fn address_in(&self, setting: Setting<String>) -> Option<&str> {
+    pub(super) fn address_in(&self, setting: Setting<String>) -> Option<&str> {
         let set = self.settings.iter().rfind(|(key, _)| key == setting.name());
         // An address has a port, the words that turn a listener off have none.
         set.map(|(_, address)| address.as_str()).filter(|address| address.contains(':'))

@@ -3,7 +3,7 @@
 //!
 //! [`layout`] chooses each node's addresses and settings, [`Node`] is one process, [`readiness`]
 //! says when the cluster serves, and [`supervisor`] restarts nodes and stops them all.
-//! `raftsman demo` uses the same parts.
+//! `raftsman demo` and [`temporary`] use the same parts.
 
 mod closed;
 mod guide;
@@ -13,15 +13,17 @@ mod parent;
 mod ports;
 mod readiness;
 mod supervisor;
+mod temporary;
 
+use std::ffi::OsString;
 use std::fs::{File, TryLockError};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use raftsman_client::Security;
-use raftsman_config::ServerConfig;
+use raftsman_client::{NewTopic, Security};
+use raftsman_config::{ServerConfig, Warning};
 use raftsman_net::listener::ListeningSocket;
 use raftsman_tools::output::{complain, program, say};
 use raftsman_tools::signals::EndSignals;
@@ -58,15 +60,40 @@ pub struct Arguments {
     #[arg(long, value_name = "DIR", default_value = "./raftsman-data")]
     dir: PathBuf,
     /// Client port of the first node. Other nodes use the following ports; controller ports are
-    /// 1000 higher.
-    #[arg(long, value_name = "PORT", default_value_t = 9092, value_parser = clap::value_parser!(u16).range(1..=64_500))]
-    base_port: u16,
+    /// 1000 higher. With --temporary, free ports are the default, and this option fixes only the
+    /// client ports.
+    #[arg(default_value_if("temporary", "true", None))]
+    #[arg(long, value_name = "PORT", default_value = "9092", value_parser = clap::value_parser!(u16).range(1..=64_500))]
+    base_port: Option<u16>,
     /// Override a setting on every node; may be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
     overrides: Vec<(String, String)>,
     /// Enable TLS, authentication and ACLs, and write admin credentials to the cluster's directory.
     #[arg(long)]
     secure: bool,
+    /// Run a cluster for tests, on free ports and in a temporary directory.
+    ///
+    /// Prints one line of JSON when the cluster is ready. Then responds with one line of JSON to each
+    /// line of standard input: kill ID, stop ID, pause ID, resume ID, start ID, leader TOPIC PARTITION,
+    /// or status. The end of the input ends the cluster and removes its files.
+    #[arg(long, conflicts_with = "dir")]
+    temporary: bool,
+    /// Create a topic in the temporary cluster; may be repeated.
+    #[arg(long = "topic", value_name = "NAME[:PARTITIONS]", requires = "temporary", conflicts_with = "dir", value_parser = temporary::topic)]
+    topics: Vec<NewTopic>,
+    /// Run as the process that cleans up after a temporary cluster.
+    #[arg(long, hide = true, exclusive = true)]
+    janitor: bool,
+    /// Run this command against the temporary cluster, with KAFKA_BOOTSTRAP_SERVERS and
+    /// SCHEMA_REGISTRY_URL set, and exit with its exit code.
+    #[arg(last = true, requires = "temporary", conflicts_with = "dir")]
+    command: Vec<OsString>,
+}
+
+impl Arguments {
+    fn first_port(&self) -> u16 {
+        self.base_port.expect("--base-port has a default unless the cluster is temporary")
+    }
 }
 
 fn key_value(text: &str) -> Result<(String, String), String> {
@@ -77,9 +104,18 @@ fn key_value(text: &str) -> Result<(String, String), String> {
 }
 
 /// Runs the cluster until Ctrl-C or SIGTERM. To be called on the main thread, outside of any runtime.
-pub fn run(arguments: Arguments) -> ExitCode {
-    match raftsman_net::runtime::run(run_cluster(&arguments)) {
-        Ok(Ok(())) => ExitCode::SUCCESS,
+pub fn run(arguments: &Arguments, log_level: Option<&str>) -> ExitCode {
+    if arguments.janitor {
+        return temporary::run_janitor().map_or_else(|error| fail(&error.to_string()), |()| ExitCode::SUCCESS);
+    }
+    let running = async {
+        if arguments.temporary {
+            return temporary::run(arguments, log_level).await;
+        }
+        run_cluster(arguments).await.map(|()| ExitCode::SUCCESS)
+    };
+    match raftsman_net::runtime::run(running) {
+        Ok(Ok(code)) => code,
         Ok(Err(error)) => fail(&error),
         Err(error) => fail(&format!("cannot start: {error}")),
     }
@@ -100,11 +136,11 @@ async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
         closed::add_listeners(&mut layouts);
         // The files for clients name the port, so they are written only for one that is free.
         ports::check(&layouts)?;
-        closed::prepare(&arguments.dir, &mut layouts, arguments.base_port)?
+        closed::prepare(&arguments.dir, &mut layouts, arguments.first_port())?
     } else {
         Security::Plaintext
     };
-    check_settings(&layouts, &arguments.overrides)?;
+    check_settings(&layouts, arguments)?;
     ports::check(&layouts)?;
     // All folders are created first, because the next start counts them.
     for layout in &layouts {
@@ -192,16 +228,16 @@ pub fn check_alive(nodes: &mut [Node]) -> Result<(), String> {
 fn places(arguments: &Arguments) -> Vec<NodeLocation> {
     let address = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     let registry_port = |i: u16| {
-        let first = arguments.base_port.checked_sub(FROM_REGISTRY_PORT)?;
-        Some(first.checked_add(BETWEEN_REGISTRY_PORTS * i)?).filter(|port| *port < arguments.base_port)
+        let first = arguments.first_port().checked_sub(FROM_REGISTRY_PORT)?;
+        Some(first.checked_add(BETWEEN_REGISTRY_PORTS * i)?).filter(|port| *port < arguments.first_port())
     };
     // All nodes or none: what listens at such a port may be a registry that writes `_schemas`.
     let has_registry = (0..arguments.nodes).all(|i| spare_port(registry_port(i)).is_some());
     (0..arguments.nodes)
         .map(|i| NodeLocation {
-            clients: address(arguments.base_port + i),
-            controller: address(arguments.base_port + TO_CONTROLLER_PORTS + i),
-            console: spare_port((arguments.base_port + i).checked_sub(FROM_CONSOLE_PORTS)).map(address),
+            clients: address(arguments.first_port() + i),
+            controller: address(arguments.first_port() + TO_CONTROLLER_PORTS + i),
+            console: spare_port((arguments.first_port() + i).checked_sub(FROM_CONSOLE_PORTS)).map(address),
             registry: registry_port(i).filter(|_| has_registry).map(address),
             proxy: spare_port(registry_port(i).map(|port| port + 1)).map(address),
             directory: arguments.dir.join(format!("node-{}", i + 1)),
@@ -233,7 +269,7 @@ fn check_directory(directory: &Path, nodes: usize) -> Result<(), String> {
 
 /// Keeps a second `raftsman cluster` from overwriting the process IDs, logs and credentials of this one.
 fn lock_directory(arguments: &Arguments) -> Result<File, String> {
-    let (directory, port) = (arguments.dir.display(), arguments.base_port);
+    let (directory, port) = (arguments.dir.display(), arguments.first_port());
     let unusable = |error: std::io::Error| format!("{directory}: {error}; choose a writable directory with --dir");
     std::fs::create_dir_all(&arguments.dir).map_err(unusable)?;
     let file = File::create(arguments.dir.join(".cluster.lock")).map_err(unusable)?;
@@ -248,23 +284,38 @@ fn lock_directory(arguments: &Arguments) -> Result<File, String> {
 }
 
 /// Checks the settings here, so that errors do not appear only in the nodes' logs.
-fn check_settings(layouts: &[NodeLayout], overrides: &[(String, String)]) -> Result<(), String> {
+fn check_settings(layouts: &[NodeLayout], arguments: &Arguments) -> Result<(), String> {
     let Some(first) = layouts.first() else { return Ok(()) };
     let (_, warnings) = ServerConfig::load(first.properties.as_deref(), &first.settings, std::iter::empty())
         .map_err(|error| error.to_string())?;
-    let is_asked_for = |key: &str| overrides.iter().any(|(asked, _)| asked == key);
-    let about_overrides = warnings.iter().filter(|warning| warning.key().is_some_and(is_asked_for));
-    about_overrides.for_each(|warning| complain!("raftsman cluster: {warning}"));
+    let is_asked_for = |key: &str| arguments.overrides.iter().any(|(asked, _)| asked == key);
+    for warning in warnings.iter().filter(|warning| warning.key().is_some_and(is_asked_for)) {
+        // Test runners hide warnings, so the test would silently run without the setting.
+        if arguments.temporary
+            && let Warning::UnknownKey { key, similar, .. } = warning
+        {
+            let remedy = similar.map_or_else(|| "remove it".to_owned(), |similar| format!("did you mean {similar}?"));
+            return Err(format!("unknown key {key} (--override); {remedy}"));
+        }
+        complain!("raftsman cluster: {warning}");
+    }
     Ok(())
 }
 
 #[cfg(test)]
 mod tests {
+    use clap::{Args, FromArgMatches};
+
     use super::*;
+
+    fn parse(words: &[&str]) -> Arguments {
+        let command = Arguments::augment_args(clap::Command::new("cluster").no_binary_name(true));
+        Arguments::from_arg_matches(&command.try_get_matches_from(words).unwrap()).unwrap()
+    }
 
     #[test]
     fn clients_count_up_from_the_base_port_and_controllers_above() {
-        let arguments = Arguments { nodes: 2, dir: "d".into(), base_port: 9092, overrides: Vec::new(), secure: false };
+        let arguments = parse(&["--nodes", "2", "--dir", "d"]);
         let places = places(&arguments);
         assert_eq!(places[1].clients, "127.0.0.1:9093".parse().unwrap());
         assert_eq!(places[1].controller, "127.0.0.1:10093".parse().unwrap());
@@ -274,13 +325,7 @@ mod tests {
     #[test]
     fn a_directory_is_used_by_one_cluster_at_a_time() {
         let home = tempfile::tempdir().unwrap();
-        let at = |base_port| Arguments {
-            nodes: 3,
-            dir: home.path().join("d"),
-            base_port,
-            overrides: Vec::new(),
-            secure: false,
-        };
+        let at = |port| Arguments { dir: home.path().join("d"), base_port: Some(port), ..parse(&[]) };
         let first = lock_directory(&at(9092)).unwrap();
         assert!(lock_directory(&at(19_092)).unwrap_err().contains("already running"));
         drop(first);

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
-use tokio::process::{Child, Command};
+use tokio::process::{Child, ChildStdin, Command};
 
 use super::layout::NodeLayout;
 use super::parent::PARENT_VARIABLE;
@@ -20,6 +20,8 @@ const LAST_BYTES: u64 = 8 << 10;
 pub struct Node {
     layout: NodeLayout,
     child: Option<Child>,
+    /// The process exits when this pipe is closed. It is kept here because `Child::wait` would close it.
+    input: Option<ChildStdin>,
     /// How long its log was when it started.
     log_start: u64,
 }
@@ -36,7 +38,7 @@ pub struct StartError {
 impl Node {
     /// A node that is not started yet.
     pub fn new(layout: NodeLayout) -> Node {
-        Node { layout, child: None, log_start: 0 }
+        Node { layout, child: None, input: None, log_start: 0 }
     }
 
     /// Its `node.id`.
@@ -48,11 +50,16 @@ impl Node {
         &self.layout
     }
 
-    /// Starts the process. Must be called on the main thread: the child ends with the thread that started it.
+    /// Starts the process.
     ///
     /// # Errors
     /// Its folder or log cannot be written, or the process cannot be made.
     pub fn start(&mut self) -> Result<(), StartError> {
+        self.start_with(&|_| Ok(()))
+    }
+
+    /// Like [`Node::start`], but `prepare` can change the command first.
+    pub(super) fn start_with(&mut self, prepare: &dyn Fn(&mut Command) -> io::Result<()>) -> Result<(), StartError> {
         let id = self.layout.id;
         let failed = |what: String| move |cause| StartError { id, what, cause };
         let directory = &self.layout.place.directory;
@@ -69,12 +76,14 @@ impl Node {
         // The node gets its own process group, so that Ctrl-C reaches only this process, which
         // stops the nodes in order.
         command.process_group(0).env(PARENT_VARIABLE, std::process::id().to_string()).kill_on_drop(true);
-        command.stdin(Stdio::null()).stdout(log).stderr(second);
-        let child = command.spawn().map_err(failed(executable.display().to_string()))?;
+        command.stdin(Stdio::piped()).stdout(log).stderr(second);
+        prepare(&mut command).map_err(failed("its file descriptors".to_owned()))?;
+        let mut child = command.spawn().map_err(failed(executable.display().to_string()))?;
         // For scripts that end a node.
         let path = self.layout.process_id_file();
         let process_id = child.id().unwrap_or_default();
         std::fs::write(&path, format!("{process_id}\n")).map_err(failed(path.display().to_string()))?;
+        self.input = child.stdin.take();
         self.child = Some(child);
         self.log_start = length;
         Ok(())
@@ -100,9 +109,13 @@ impl Node {
 
     /// SIGTERM: the node hands its work over and ends.
     pub fn terminate(&self) {
+        self.signal(Signal::TERM);
+    }
+
+    pub(super) fn signal(&self, signal: Signal) {
         if let Some(pid) = self.process_id().and_then(|id| Pid::from_raw(id.cast_signed())) {
             // One that has just ended needs no signal.
-            let _ = kill_process(pid, Signal::TERM);
+            let _ = kill_process(pid, signal);
         }
     }
 

@@ -1,26 +1,29 @@
 use std::io;
-use std::process::id;
 
-use rustix::process::{Signal, getppid, set_parent_process_death_signal};
+use rustix::process::{Signal, getpid, kill_process};
 
-/// The variable that gives a node the process id of its parent.
+/// Tells a node to exit at the end of its standard input. The value is the process ID of the parent.
 pub const PARENT_VARIABLE: &str = "RAFTSMAN_PARENT_PROCESS";
 
-/// Makes this process end when the `cluster` or `demo` that started it ends in whatever way; does nothing in a
-/// process that somebody else started. To be called before anything else.
+/// Kills this process when the `cluster` or `demo` command that started it exits, which closes this
+/// process's standard input. Does nothing in other processes.
 ///
-/// The end is a SIGKILL, which loses nothing that was acknowledged: a parent that ends in order stops its nodes itself.
+/// SIGKILL loses no acknowledged records. A parent that exits normally stops its nodes first.
 ///
 /// # Errors
-/// The kernel refuses, or the parent has gone already.
+/// The thread cannot be started.
 pub fn die_with_parent() -> io::Result<()> {
-    let Ok(parent) = std::env::var(PARENT_VARIABLE) else { return Ok(()) };
-    set_parent_process_death_signal(Some(Signal::KILL))?;
-    // The parent may have ended before the signal was requested.
-    let now = getppid().map(|pid| pid.as_raw_nonzero().get().to_string());
-    if now.as_deref() == Some(parent.as_str()) {
-        return Ok(());
+    if std::env::var_os(PARENT_VARIABLE).is_some() {
+        std::thread::Builder::new().name("parent".to_owned()).spawn(|| {
+            wait_for_end(&mut io::stdin());
+            kill_process(getpid(), Signal::KILL)
+        })?;
     }
-    let message = format!("process {parent}, which started node process {}, is gone", id());
-    Err(io::Error::new(io::ErrorKind::NotFound, message))
+    Ok(())
+}
+
+/// Blocks until all writers have closed a pipe or socket.
+pub fn wait_for_end(input: &mut dyn io::Read) {
+    // A read error also means that the writers are gone.
+    let _ = io::copy(input, &mut io::sink());
 }

@@ -37,15 +37,15 @@ pub fn server(plan: &Plan, id: usize, initial_user: Option<&str>) -> String {
     let (node, folder) = (plan.node(id), plan.install_dir.join(node_folder(id)));
     let is_controller = id <= plan.controllers;
     let listeners = |host: &str| {
-        let [clients, nodes] = [plan.port, plan.port + 2].map(|port| join_host_port(host, port));
+        let [clients, nodes] = [plan.port, plan.port.saturating_add(2)].map(|port| join_host_port(host, port));
         format!("CLIENTS://{clients},NODES://{nodes}")
     };
     let bound = if node.is_loopback() { node.advertised() } else { "" };
     let (roles, controller) = match is_controller {
-        true => ("broker,controller", format!(",CONTROLLER://{}", join_host_port(bound, plan.port + 1))),
+        true => ("broker,controller", format!(",CONTROLLER://{}", join_host_port(bound, plan.port.saturating_add(1)))),
         false => ("broker", String::new()),
     };
-    let voter = |id| format!("{id}@{}", join_host_port(plan.node(id).advertised(), plan.port + 1));
+    let voter = |id| format!("{id}@{}", join_host_port(plan.node(id).advertised(), plan.port.saturating_add(1)));
     let voters = (1..=plan.controllers).map(voter).collect::<Vec<_>>().join(",");
     let data = if node.is_loopback() { escaped(&folder.join("data")) } else { "/var/lib/raftsman".to_owned() };
     let (replicas, in_sync) = (plan.controllers, plan.controllers.div_ceil(2));

@@ -35,6 +35,11 @@ const QUOTES: [char; 2] = ['"', '\''];
 pub struct JavaOptions(BTreeMap<String, String>);
 
 impl JavaOptions {
+    /// Whether the environment variable of this name holds options.
+    pub fn are_in(variable: &str) -> bool {
+        VARIABLES.contains(&variable)
+    }
+
     pub fn of_process() -> JavaOptions {
         JavaOptions::read(&process_environment().collect())
     }

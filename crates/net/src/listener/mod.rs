@@ -8,10 +8,14 @@ mod broker;
 mod controller;
 mod controller_connection;
 mod http;
+mod inherited;
+mod reserved_port;
 mod socket;
 
 pub use acceptor::Acceptor;
 pub use broker::serve_broker;
 pub use controller::serve_controller;
 pub use http::{HttpLimits, IsEncrypted, serve_http};
+pub use inherited::inherit_sockets;
+pub use reserved_port::ReservedPort;
 pub use socket::ListeningSocket;

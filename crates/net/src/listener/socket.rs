@@ -12,7 +12,7 @@ const BACKLOG: i32 = 1024;
 /// A bound port. Clients wait in its queue until an [`Acceptor`](super::Acceptor) serves it.
 #[derive(Debug)]
 pub struct ListeningSocket {
-    socket: TcpListener,
+    pub(super) socket: TcpListener,
     pub(super) https: Option<Arc<ServerTls>>,
 }
 
@@ -41,9 +41,14 @@ impl ListeningSocket {
         Err(last)
     }
 
+    /// Listens on an address, with an [inherited](super::inherit_sockets) socket if there is one.
+    ///
     /// # Errors
     /// The port is in use, or the address is not one of this machine.
     pub fn bind_address(address: SocketAddr) -> io::Result<ListeningSocket> {
+        if let Some(socket) = super::inherited::take(address) {
+            return Ok(socket.into());
+        }
         let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
         // Lets a restarted node bind its port while old connections are still in TIME_WAIT.
         socket.set_reuse_address(true)?;

@@ -1,0 +1,50 @@
+//! `raftsman cluster --temporary`: a cluster for tests, which leaves no process or file behind.
+//!
+//! Reading order: [`plan`] (ports and settings), [`cluster`] (starting and stopping nodes), [`probe`]
+//! (when a change has taken effect), [`control`] and [`command`] (the two ways to use the cluster),
+//! [`janitor`] (cleanup).
+
+mod cluster;
+mod command;
+mod control;
+mod description;
+mod janitor;
+mod plan;
+mod probe;
+
+use std::process::ExitCode;
+
+use raftsman_client::NewTopic;
+use raftsman_tools::signals::EndSignals;
+
+use super::Arguments;
+use cluster::Cluster;
+use janitor::Janitor;
+pub use janitor::run as run_janitor;
+
+/// Parses the value of `--topic`. The controller validates the name.
+pub fn topic(text: &str) -> Result<NewTopic, String> {
+    let (name, count) = text.split_once(':').map_or((text, None), |(name, count)| (name, Some(count)));
+    let expected = "expected NAME or NAME:PARTITIONS with at least one partition, as in orders:6";
+    let partitions = count.map(|count| count.trim().parse().ok().filter(|count: &i32| *count > 0).ok_or(expected));
+    Ok(NewTopic { name: name.trim().to_owned(), partitions: partitions.transpose()?, ..NewTopic::default() })
+}
+
+pub async fn run(arguments: &Arguments, log_level: Option<&str>) -> Result<ExitCode, String> {
+    let mut end = EndSignals::listen_without_timeout().map_err(|error| error.to_string())?;
+    let janitor = Janitor::start().map_err(|error| format!("cannot prepare the cluster's directory: {error}"))?;
+    let outcome = async {
+        let mut cluster = Cluster::new(plan::make(arguments, janitor.directory())?, &janitor, log_level);
+        let outcome = match arguments.command.split_first() {
+            Some((program, words)) => command::run(&mut cluster, &arguments.topics, program, words, &mut end).await,
+            None => tokio::select! {
+                served = control::serve(&mut cluster, &arguments.topics) => served.map(|()| ExitCode::SUCCESS),
+                _ = end.received() => Ok(ExitCode::SUCCESS),
+            },
+        };
+        cluster.kill_all().await.and(outcome)
+    }
+    .await;
+    let removed = janitor.finish().map_err(|error| error.to_string());
+    outcome.and_then(|code| removed.map(|()| code))
+}

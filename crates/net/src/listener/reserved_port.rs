@@ -1,0 +1,60 @@
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use std::time::Duration;
+
+use socket2::{Domain, SockRef, Socket, Type};
+
+use super::socket::ListeningSocket;
+
+/// A loopback port that stays allocated while no process listens on it.
+///
+/// An idle connection holds the port, so that new connections are refused. A listening socket would
+/// queue them, and macOS does not respond at all for a socket that is only bound.
+#[derive(Debug)]
+pub struct ReservedPort {
+    address: SocketAddr,
+    accepted: TcpStream,
+    _peer: TcpStream,
+}
+
+impl ReservedPort {
+    /// Reserves a port of 127.0.0.1. With port 0, the system chooses a free port.
+    ///
+    /// # Errors
+    /// The port is in use, or the process has no file descriptor left.
+    pub fn new(port: u16) -> io::Result<ReservedPort> {
+        let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
+        // With this option, macOS could choose a port that is already reserved.
+        socket.set_reuse_address(port != 0)?;
+        socket.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into())?;
+        socket.listen(128)?;
+        let listener = std::net::TcpListener::from(socket);
+        let address = listener.local_addr()?;
+        let peer = TcpStream::connect(address)?;
+        loop {
+            // Clients of the port's previous owner may still be reconnecting.
+            let (accepted, from) = listener.accept()?;
+            // A connection in TIME_WAIT would block the port.
+            let has_no_linger = SockRef::from(&accepted).set_linger(Some(Duration::ZERO));
+            if from == peer.local_addr()? {
+                return has_no_linger.map(|()| ReservedPort { address, accepted, _peer: peer });
+            }
+        }
+    }
+
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Opens a listening socket on the port. The reservation outlives the socket.
+    ///
+    /// # Errors
+    /// Another socket listens on the port.
+    pub fn listen(&self) -> io::Result<ListeningSocket> {
+        // On Linux, a socket can bind the port only while this option is set.
+        SockRef::from(&self.accepted).set_reuse_address(true)?;
+        let socket = ListeningSocket::bind_address(self.address);
+        SockRef::from(&self.accepted).set_reuse_address(false)?;
+        socket
+    }
+}

@@ -1,0 +1,234 @@
+//! `raftsman cluster --temporary`. `cargo xtask dist` tests the installed packages that wrap it.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::ErrorKind;
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+
+use raftsman_testkit::{
+    Need, PATIENCE, RunningCommand, TemporaryCluster, execute, http, installed_clients, is_alive,
+    produce_consume_and_transact, raftsman_binary, repository, require, signal_process, wait_until,
+};
+use rustix::process::{Pid, Signal, getpgid, kill_process_group};
+use serde_json::Value;
+use tempfile::TempDir;
+
+fn start(arguments: &str) -> TemporaryCluster {
+    TemporaryCluster::start(&mut TemporaryCluster::command(arguments))
+}
+
+/// A command with its own TMPDIR, so that no other test's cluster cleans up for it.
+fn isolated(arguments: &str) -> (Command, TempDir) {
+    let (mut command, home) = (TemporaryCluster::command(arguments), TempDir::new().expect("a directory can be made"));
+    command.env("TMPDIR", home.path());
+    (command, home)
+}
+
+fn is_empty(home: &TempDir) -> bool {
+    fs::read_dir(home).expect("the directory exists").next().is_none()
+}
+
+fn nodes(description: &Value) -> &[Value] {
+    description["nodes"].as_array().expect("the nodes are a list")
+}
+
+fn process_ids(description: &Value) -> Vec<u32> {
+    nodes(description).iter().map(|node| node["pid"].to_string().parse().expect("the node has a process")).collect()
+}
+
+fn address(value: &Value) -> SocketAddr {
+    value.as_str().and_then(|url| url.trim_start_matches("http://").parse().ok()).expect("the value is an address")
+}
+
+#[test]
+fn clusters_of_each_size_serve_despite_the_applications_variables() {
+    for count in 1..=3 {
+        let (mut command, home) = isolated(&format!("--nodes {count} --topic orders:6 --topic plain"));
+        command.env("KAFKA_NUM_PARTITIONS", "many").env("JAVA_TOOL_OPTIONS", "-Djava.security.auth.login.config=/none");
+        let mut cluster = TemporaryCluster::start(&mut command);
+        for (topic, partitions) in [("orders", 6), ("plain", 1), ("__consumer_offsets", 1), ("__transaction_state", 1)]
+        {
+            assert_eq!(cluster.tools().describe(topic).unwrap().len(), partitions, "{topic}");
+        }
+        assert_eq!(http::get(address(&cluster.description["schema_registry_url"]), "/subjects"), "[]");
+        assert!(http::get(address(&cluster.description["http_proxy_url"]), "/topics").contains("orders"));
+        http::get(address(&cluster.description["console_url"]), "/");
+        http::get(address(&nodes(&cluster.description)[count - 1]["health_url"]), "/metrics");
+        produce_consume_and_transact(&cluster.tools(), "orders");
+        assert!(cluster.process.wait().unwrap().success());
+        assert!(is_empty(&home) && !process_ids(&cluster.description).into_iter().any(is_alive));
+    }
+}
+
+#[test]
+fn a_leader_fails_over_and_returns_on_its_port() {
+    let mut cluster = start("--topic orders");
+    for (fault, state, repair) in
+        [("kill", "stopped", "start"), ("stop", "stopped", "start"), ("pause", "paused", "resume")]
+    {
+        let leader = cluster.request("leader orders 0")["node"].take();
+        let (id, address) = (&leader["id"], address(&leader["address"]));
+        assert_eq!(cluster.request(&format!("{fault} {id}"))["node"]["state"], state);
+        let next = cluster.request("leader orders 0");
+        assert!(next["ok"] == true && next["node"]["id"] != *id, "{next}");
+        if state == "stopped" {
+            assert_eq!(TcpStream::connect(address).unwrap_err().kind(), ErrorKind::ConnectionRefused);
+            assert_eq!(TcpListener::bind(address).unwrap_err().kind(), ErrorKind::AddrInUse);
+        }
+        let repaired = cluster.request(&format!("{repair} {id}"));
+        assert_eq!(repaired["node"]["state"], "running", "{repaired}");
+        TcpStream::connect(address).unwrap();
+    }
+    for line in ["kill 1", "kill 2", "kill 3", "start 3", "start 2", "start 1"] {
+        let response = cluster.request(line);
+        assert_eq!(response["ok"], true, "{line}: {response}");
+    }
+    produce_consume_and_transact(&cluster.tools(), "orders");
+}
+
+#[test]
+fn each_line_gets_one_response() {
+    let mut cluster = start("--nodes 1");
+    let long = format!("kill 1{}x", " ".repeat(5_000));
+    for (line, expected) in [
+        ("", "expected kill ID"),
+        ("kill", "expected kill ID"),
+        (long.as_str(), "expected kill ID"),
+        ("kill 0", "there is no node 0"),
+        ("leader missing 0", "does not exist"),
+        ("start 1", r#""state":"running""#),
+        ("\u{feff} PAUSE\t1\r", r#""state":"paused""#),
+        ("stop 1", r#""state":"stopped""#),
+        ("resume 1", "start it first"),
+        ("leader missing 0", "no node is running"),
+        ("status", r#""pid":null"#),
+    ] {
+        let response = cluster.request(line).to_string();
+        assert!(response.contains(expected), "{line}: {response}");
+    }
+}
+
+#[test]
+fn nothing_is_left_after_a_kill_while_a_node_is_paused() {
+    for victim in ["test", "command", "process group", "janitor"] {
+        let (mut command, home) = isolated("--nodes 2");
+        let mut cluster = TemporaryCluster::start(command.process_group(0));
+        assert_eq!(cluster.request("pause 2")["ok"], true);
+        let mut processes = process_ids(&cluster.description);
+        let janitor =
+            getpgid(Pid::from_raw(processes[0].cast_signed())).unwrap().as_raw_nonzero().get().cast_unsigned();
+        processes.extend([janitor, cluster.process.id()]);
+        match victim {
+            "test" => {
+                let input = cluster.process.stdin.take().unwrap();
+                let mut test = Command::new("sleep").arg("600").stdout(input).spawn().unwrap();
+                test.kill().unwrap();
+                test.wait().unwrap();
+            }
+            "command" => cluster.process.kill().unwrap(),
+            "process group" => kill_process_group(Pid::from_child(&cluster.process), Signal::KILL).unwrap(),
+            _ => {
+                signal_process(janitor, Signal::KILL);
+                cluster.process.stdin = None;
+            }
+        }
+        wait_until(&format!("all processes to exit with the {victim}"), PATIENCE, || {
+            !processes.iter().copied().any(is_alive)
+        });
+        assert!(is_empty(&home), "{victim}");
+    }
+}
+
+#[test]
+fn a_new_cluster_removes_only_abandoned_directories() {
+    let (mut command, _home) = isolated("--nodes 1");
+    let (living, killed) = (TemporaryCluster::start(&mut command), TemporaryCluster::start(&mut command));
+    let copy = killed.directory().with_extension("copy");
+    fs::create_dir(&copy).unwrap();
+    fs::copy(killed.directory().join(".janitor.lock"), copy.join(".janitor.lock")).unwrap();
+    let group = getpgid(Pid::from_raw(process_ids(&killed.description)[0].cast_signed())).unwrap();
+    kill_process_group(group, Signal::KILL).unwrap();
+    signal_process(killed.process.id(), Signal::KILL);
+    wait_until("a new cluster to remove the directory", PATIENCE, || {
+        drop(TemporaryCluster::start(&mut command));
+        !killed.directory().exists()
+    });
+    assert!(living.directory().exists() && copy.exists());
+}
+
+#[test]
+fn a_command_gets_the_addresses_and_determines_the_exit_code() {
+    let script = r#""$0" kafka-topics --bootstrap-server "$KAFKA_BOOTSTRAP_SERVERS" --list --exclude-internal | grep orders
+        echo "${SCHEMA_REGISTRY_URL%:*} $1"; exit 7"#;
+    let binary = raftsman_binary().display().to_string();
+    for (words, code, printed) in [
+        (&["sh", "-c", script, &binary, "-version"][..], 7, "orders\nhttp://127.0.0.1 -version\n"),
+        (&["sh", "-c", "kill -9 $$"], 137, ""),
+        (&["/no/such/program"], 127, ""),
+    ] {
+        let (mut command, home) = isolated("--nodes 1 --topic orders --");
+        let output = command.args(words).stdin(Stdio::null()).output().unwrap();
+        assert_eq!((output.status.code(), &*String::from_utf8_lossy(&output.stdout)), (Some(code), printed));
+        assert!(is_empty(&home));
+    }
+    let words = ["cluster", "--temporary", "--nodes=1", "--", "sh", "-c", "echo started; exec sleep 600"];
+    let mut command = RunningCommand::start(&words, |_| ());
+    command.wait_for("the command to start", PATIENCE, |printed| printed.contains("started").then_some(()));
+    command.signal(Signal::TERM);
+    assert_eq!(command.wait(PATIENCE).code(), Some(143));
+}
+
+#[test]
+fn a_bad_option_is_explained_and_leaves_nothing() {
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = taken.local_addr().unwrap().port();
+    for (arguments, expected) in [
+        ("--override num.partitions=many", "num.partitions"),
+        ("--override num.partition=2", "did you mean num.partitions"),
+        ("--override log.dirs=data", "cannot be overridden"),
+        ("--override console.listener=nonsense", "127.0.0.1:PORT"),
+        ("--secure --override ssl.keystore.location=/no/such.pem", "/no/such.pem"),
+        ("--override offsets.topic.replication.factor=3", "needs 3 nodes"),
+        ("--topic a/b", "a/b"),
+        ("--topic a:0", "at least one partition"),
+        ("--topic a --topic a:2", "twice"),
+        ("--dir data", "--dir"),
+        (&format!("--base-port {port}"), "change --base-port"),
+        (&format!("--override schema.registry.listener=localhost:{port}"), "change schema.registry.listener"),
+    ] {
+        let (mut command, home) = isolated(&format!("--nodes 1 {arguments}"));
+        let output = command.output().unwrap();
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && errors.contains(expected), "{arguments}: {errors}");
+        assert!(output.stdout.is_empty() && is_empty(&home), "{arguments}");
+    }
+}
+
+#[test]
+#[ignore = "long: starts 120 clusters"]
+fn twenty_concurrent_and_a_hundred_consecutive_clusters_work() {
+    let start_and_use = || {
+        let cluster = start("--topic orders:6");
+        produce_consume_and_transact(&cluster.tools(), "orders");
+        cluster
+    };
+    let clusters = [(); 20].map(|()| std::thread::spawn(start_and_use)).map(|thread| thread.join().unwrap());
+    let all_nodes = clusters.iter().flat_map(|cluster| nodes(&cluster.description));
+    assert_eq!(all_nodes.map(|node| address(&node["address"])).collect::<BTreeSet<_>>().len(), 60);
+    for mut cluster in clusters.into_iter().chain((0..100).map(|_| start_and_use())) {
+        assert_eq!(process_ids(&cluster.request("status")), process_ids(&cluster.description));
+        assert!(cluster.process.wait().unwrap().success() && !cluster.directory().exists());
+    }
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_python_module_passes_its_tests() {
+    require(&[Need::Python]);
+    let mut pytest = Command::new(installed_clients().join("venv/bin/pytest"));
+    pytest.args(["-p", "no:cacheprovider"]).arg(repository().join("packages/python/tests"));
+    pytest.env("PYTHONPATH", repository().join("packages/python")).env("PYTEST_PLUGINS", "raftsman.pytest_plugin");
+    execute(pytest.env("RAFTSMAN_BINARY", raftsman_binary())).unwrap();
+}
