@@ -61,7 +61,7 @@ jobs:
           rustup default "$RUST_VERSION"
           sudo apt-get update
           sudo apt-get install --yes busybox-static
-      - name: Build and test the archive, the Debian package, the wheel and the image
+      - name: Build and test the packages and the image
         run: cargo xtask dist
       - uses: actions/upload-artifact@v4
         with:

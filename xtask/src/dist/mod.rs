@@ -2,7 +2,10 @@
 
 mod compress;
 mod debian;
+mod examples;
 mod image;
+mod junit;
+mod npm;
 mod size;
 mod tree;
 mod trial;
@@ -19,7 +22,7 @@ use flate2::Compression;
 use self::tree::Tree;
 use crate::root::{root, target};
 
-const PACKAGES: [&str; 4] = ["archive", "deb", "wheel", "image"];
+const PACKAGES: [&str; 6] = ["archive", "deb", "wheel", "npm", "junit", "image"];
 const NOTICES: &str = "THIRD-PARTY-NOTICES";
 
 #[derive(clap::Args)]
@@ -51,19 +54,28 @@ struct Product {
 
 /// # Errors
 /// The build, a package or its trial failed.
-pub(crate) fn run(Arguments { packages, binary, no_trial }: Arguments) -> Result<(), String> {
+pub(crate) fn run(arguments: Arguments) -> Result<(), String> {
+    run_in(arguments, &target().join("dist"))
+}
+
+fn run_in(Arguments { packages, binary, no_trial }: Arguments, folder: &Path) -> Result<(), String> {
     let level = if binary.is_some() { Compression::fast() } else { Compression::best() };
     let program = binary.map_or_else(build, Ok)?;
     let product = Product::of(&program, level).map_err(|error| format!("{}: {error}", program.display()))?;
-    let folder = target().join("dist");
     for package in &packages {
         let began = Instant::now();
-        let path = make(&product, package, &folder).map_err(|error| format!("{package}: {error}"))?;
-        let megabytes = path.metadata().map_or(0, |metadata| metadata.len()) as f64 / 1e6;
-        println!("{}: {megabytes:.1} MB, made in {:.1} s", path.display(), began.elapsed().as_secs_f64());
-        if !no_trial {
-            println!("  {}", trial::run(package, &path)?);
+        let paths = make(&product, package, folder).map_err(|error| format!("{package}: {error}"))?;
+        for path in &paths {
+            let megabytes = path.metadata().map_or(0, |metadata| metadata.len()) as f64 / 1e6;
+            println!("{}: {megabytes:.1} MB, made in {:.1} s", path.display(), began.elapsed().as_secs_f64());
         }
+        if no_trial {
+            continue;
+        }
+        if !matches!(package.as_str(), "npm" | "junit") {
+            println!("  {}", trial::run(package, &paths[0])?);
+        }
+        examples::run(package, &paths).map_err(|error| format!("{package}: {error}"))?;
     }
     Ok(())
 }
@@ -84,18 +96,18 @@ fn build() -> Result<PathBuf, String> {
     Ok(program)
 }
 
-fn make(product: &Product, package: &str, folder: &Path) -> io::Result<PathBuf> {
+fn make(product: &Product, package: &str, folder: &Path) -> io::Result<Vec<PathBuf>> {
     let (version, architecture) = (&product.version, std::env::consts::ARCH);
-    let (name, bytes) = match package {
-        "archive" => (format!("raftsman-{version}-{architecture}-linux.tar.gz"), product.archive()?),
-        "deb" => (format!("raftsman_{version}_{}.deb", debian::debian_architecture()), debian::package(product)?),
-        "wheel" => (wheel::name(version), wheel::package(product)?),
-        _ => (format!("raftsman-{version}-{architecture}-image.tar"), image::package(product, folder)?),
+    let files = match package {
+        "archive" => vec![(format!("raftsman-{version}-{architecture}-linux.tar.gz"), product.archive()?)],
+        "deb" => vec![(format!("raftsman_{version}_{}.deb", debian::debian_architecture()), debian::package(product)?)],
+        "wheel" => vec![(wheel::name(version), wheel::package(product)?)],
+        "npm" => npm::packages(product)?,
+        "junit" => junit::files(product)?,
+        _ => vec![(format!("raftsman-{version}-{architecture}-image.tar"), image::package(product, folder)?)],
     };
     fs::create_dir_all(folder)?;
-    let path = folder.join(name);
-    fs::write(&path, bytes)?;
-    Ok(path)
+    files.iter().map(|(name, bytes)| fs::write(folder.join(name), bytes).map(|()| folder.join(name))).collect()
 }
 
 impl Product {
@@ -155,11 +167,17 @@ fn notices() -> io::Result<Vec<u8>> {
 }
 
 fn printed(program: &Path, arguments: &[&str]) -> io::Result<Vec<u8>> {
-    let output = Command::new(program).args(arguments).output()?;
-    match output.status.success() {
-        true => Ok(output.stdout),
-        false => Err(io::Error::other(String::from_utf8_lossy(&output.stderr).into_owned())),
+    output_of(Command::new(program).args(arguments))
+}
+
+/// Runs a command, and returns its standard output. An error includes both outputs.
+fn output_of(command: &mut Command) -> io::Result<Vec<u8>> {
+    let program = command.get_program().display().to_string();
+    let output = command.output().map_err(|error| io::Error::other(format!("cannot run {program}: {error}")))?;
+    if output.status.success() {
+        return Ok(output.stdout);
     }
+    Err(io::Error::other(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()))
 }
 
 #[cfg(test)]

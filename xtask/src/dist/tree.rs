@@ -76,6 +76,22 @@ impl Tree {
         archive.into_inner()
     }
 
+    /// Writes the tree into a directory.
+    pub(super) fn write(&self, directory: &Path) -> io::Result<()> {
+        tar::Archive::new(self.tar("")?.as_slice()).unpack(directory)
+    }
+
+    /// Adds the files of a directory, without its subdirectories, with `prefix` before each name.
+    pub(super) fn copy_files(&mut self, directory: &Path, prefix: &str) -> io::Result<()> {
+        for entry in fs::read_dir(directory)? {
+            let entry = entry?;
+            if entry.file_type()?.is_file() {
+                self.file(&format!("{prefix}{}", entry.file_name().display()), fs::read(entry.path())?, 0o644);
+            }
+        }
+        Ok(())
+    }
+
     /// Adds everything below a folder on the disk, with its modes.
     pub(super) fn copy(&mut self, folder: &Path, into: &str) -> io::Result<()> {
         use std::os::unix::fs::PermissionsExt;

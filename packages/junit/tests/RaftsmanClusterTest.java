@@ -1,0 +1,49 @@
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Set;
+import org.apache.kafka.clients.admin.Admin;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import raftsman.junit.ClusterException;
+import raftsman.junit.RaftsmanCluster;
+
+class RaftsmanClusterTest {
+    @RegisterExtension
+    static final RaftsmanCluster SHARED = new RaftsmanCluster().withNodes(1).withSecurity().withTopic("orders", 1);
+
+    @Test
+    void theClientPropertiesOfASecuredClusterWork() throws Exception {
+        try (Admin admin = Admin.create(SHARED.clientProperties())) {
+            assertEquals(Set.of("orders"), admin.listTopics().names().get());
+        }
+    }
+
+    @Test
+    void aBadOptionIsRejectedWithTheProgramsMessage() {
+        RaftsmanCluster cluster = new RaftsmanCluster().withOverride("num.partitions", "many");
+        String message = assertThrows(ClusterException.class, cluster::start).getMessage();
+        assertTrue(message.matches(".*num.partitions.*many.*"), message);
+    }
+
+    @Test
+    void closingRemovesTheDirectory() {
+        Path directory;
+        try (RaftsmanCluster cluster = new RaftsmanCluster().withNodes(1).start()) {
+            directory = cluster.directory();
+            assertThrows(ClusterException.class, () -> cluster.leader("missing", 0));
+            cluster.node(1).pause();
+        }
+        assertFalse(Files.exists(directory));
+    }
+
+    @AfterAll
+    static void aStaticClusterOutlivesTheTests() {
+        assertEquals(1, SHARED.leader("orders", 0).id());
+    }
+}

@@ -1,0 +1,57 @@
+export interface ClusterOptions {
+  /** The number of nodes. The default is 3. */
+  nodes?: number;
+  /** Partition counts by topic name, or a list of names. */
+  topics?: Record<string, number> | string[];
+  /** Broker settings. */
+  overrides?: Record<string, string | number | boolean>;
+  /** Enables TLS, SASL and ACLs. */
+  secure?: boolean;
+  /** The client port of the first node. The default is a free port. */
+  basePort?: number;
+}
+
+/** One process of a cluster. A node keeps its ports and data when it restarts. */
+export interface Node {
+  readonly id: number;
+  readonly address: string;
+  readonly schemaRegistryUrl: string | null;
+  readonly healthUrl: string | null;
+  /** The path of the log file. */
+  readonly log: string;
+  /** Kills the node with SIGKILL. */
+  kill(): Promise<void>;
+  /** Performs a controlled shutdown. */
+  stop(): Promise<void>;
+  /** Suspends the node with SIGSTOP. Its connections stay open. */
+  pause(): Promise<void>;
+  /** Resumes a paused node, and waits as `start` does. */
+  resume(): Promise<void>;
+  /** Starts the node. If a majority of the nodes is running, waits until the node is in sync. */
+  start(): Promise<void>;
+}
+
+export interface Cluster {
+  readonly bootstrapServers: string;
+  /** The bootstrap servers as a list, for KafkaJS. */
+  readonly brokers: string[];
+  /** The addresses and credentials, with librdkafka's property names. */
+  readonly clientProperties: Record<string, string>;
+  readonly schemaRegistryUrl: string | null;
+  readonly httpProxyUrl: string | null;
+  readonly consoleUrl: string | null;
+  readonly directory: string;
+  readonly nodes: Node[];
+  /** Returns the node with this ID. IDs start at 1. */
+  node(id: number): Node;
+  /** Returns the leader of a partition. Waits for a failover that is in progress. */
+  leader(topic: string, partition?: number): Promise<Node>;
+  /** Ends the nodes and removes their files. */
+  close(): Promise<void>;
+}
+
+/** The cluster failed to start, or rejected a request. */
+export class ClusterError extends Error {}
+
+/** Starts a cluster, which ends with `close` or with this process. */
+export function startCluster(options?: ClusterOptions): Promise<Cluster>;

@@ -1,0 +1,137 @@
+// A wrapper of `raftsman cluster --temporary`. index.d.ts documents the interface.
+"use strict";
+
+const { spawn } = require("node:child_process");
+const { createInterface } = require("node:readline");
+
+/** @import { Cluster, ClusterOptions, Node } from "./index.d.ts" */
+
+const PLATFORM_PACKAGE = `raftsman-${process.platform}-${process.arch}`;
+
+class ClusterError extends Error {
+  name = "ClusterError";
+}
+
+/** @returns {string} */
+function findBinary() {
+  try {
+    return process.env.RAFTSMAN_BINARY || require.resolve(`${PLATFORM_PACKAGE}/raftsman`);
+  } catch {
+    // The platform package is optional, so fall back to PATH.
+    return "raftsman";
+  }
+}
+
+/** The child process, which responds to each line with one line of JSON. */
+class Connection {
+  #child;
+  #lines;
+  #closed;
+  #errors = "";
+  #waiting = 0;
+
+  /** @param {string[]} flags */
+  constructor(flags) {
+    this.#child = spawn(findBinary(), ["cluster", "--temporary", ...flags]);
+    this.#closed = new Promise((resolve) => this.#child.on("close", resolve));
+    this.#child.on("error", (error) => {
+      this.#errors += `${error.message}; install the ${PLATFORM_PACKAGE} package file, or set RAFTSMAN_BINARY`;
+    });
+    this.#child.stderr.setEncoding("utf8").on("data", (text) => (this.#errors += text));
+    // If the process has exited, reading the response reports the reason.
+    this.#child.stdin.on("error", () => {});
+    this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
+  }
+
+  /** @param {string} line @returns {Promise<any>} */
+  request(line) {
+    this.#child.stdin.write(`${line.replaceAll("\n", " ")}\n`);
+    return this.response();
+  }
+
+  /** @returns {Promise<any>} */
+  async response() {
+    const line = await this.#wait(this.#lines.next());
+    if (line.done) {
+      await this.#wait(this.#closed);
+      throw new ClusterError(this.#errors.trim() || "the cluster is closed");
+    }
+    const response = JSON.parse(line.value);
+    if (!response.ok) throw new ClusterError(response.error);
+    return response;
+  }
+
+  /** @returns {Promise<void>} */
+  async close() {
+    this.#child.kill();
+    if ((await this.#wait(this.#closed)) === 1) throw new ClusterError(this.#errors.trim());
+  }
+
+  /**
+   * Keeps the event loop alive only during a wait, so that a test that omits `close` still exits.
+   * @template T
+   * @param {Promise<T>} promise
+   * @returns {Promise<T>}
+   */
+  async #wait(promise) {
+    const pipes = /** @type {import("node:net").Socket[]} */ (this.#child.stdio.slice(0, 3));
+    const handles = [this.#child, ...pipes.filter((pipe) => !pipe.destroyed)];
+    if (this.#waiting++ === 0) handles.forEach((handle) => handle.ref());
+    try {
+      return await promise;
+    } finally {
+      if (--this.#waiting === 0) handles.forEach((handle) => handle.unref());
+    }
+  }
+}
+
+/** @param {Connection} connection @param {any} description @returns {Node} */
+function nodeOf(connection, { id, address, log, schema_registry_url, health_url }) {
+  const [kill, stop, pause, resume, start] = ["kill", "stop", "pause", "resume", "start"].map((verb) => async () => {
+    await connection.request(`${verb} ${id}`);
+  });
+  const urls = { schemaRegistryUrl: schema_registry_url, healthUrl: health_url };
+  return { id, address, log, ...urls, kill, stop, pause, resume, start };
+}
+
+/** @param {ClusterOptions} options @returns {string[]} */
+function flagsOf({ nodes = 3, topics = [], overrides = {}, secure = false, basePort, ...others }) {
+  const [unknown] = Object.keys(others);
+  if (unknown) throw new ClusterError(`unknown option ${unknown}; use nodes, topics, overrides, secure or basePort`);
+  const hasCounts = typeof topics === "object" && !Array.isArray(topics);
+  const names = hasCounts ? Object.entries(topics).map((entry) => entry.join(":")) : [topics].flat();
+  return [
+    `--nodes=${nodes}`,
+    ...names.map((topic) => `--topic=${topic}`),
+    ...Object.entries(overrides).map(([key, value]) => `--override=${key}=${value}`),
+    ...(secure ? ["--secure"] : []),
+    ...(basePort === undefined ? [] : [`--base-port=${basePort}`]),
+  ];
+}
+
+/** @param {ClusterOptions} options @returns {Promise<Cluster>} */
+async function startCluster(options = {}) {
+  const connection = new Connection(flagsOf(options));
+  const description = await connection.response();
+  const nodes = Array.from(description.nodes, (node) => nodeOf(connection, node));
+  /** @param {number} id @returns {Node} */
+  const node = (id) => {
+    if (!nodes[id - 1]) throw new ClusterError(`there is no node ${id}; the node IDs are 1 to ${nodes.length}`);
+    return nodes[id - 1];
+  };
+  return {
+    bootstrapServers: description.bootstrap_servers,
+    brokers: nodes.map(({ address }) => address),
+    clientProperties: description.client_properties,
+    schemaRegistryUrl: description.schema_registry_url,
+    httpProxyUrl: description.http_proxy_url,
+    consoleUrl: description.console_url,
+    directory: description.directory,
+    nodes,
+    node,
+    leader: async (topic, partition = 0) => node((await connection.request(`leader ${topic} ${partition}`)).node.id),
+    close: () => connection.close(),
+  };
+}
+
+module.exports = { ClusterError, startCluster };

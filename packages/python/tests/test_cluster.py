@@ -1,0 +1,75 @@
+import os
+import select
+import subprocess
+import sys
+import time
+
+import pytest
+import raftsman
+from confluent_kafka.admin import AdminClient
+from confluent_kafka.schema_registry import Schema, SchemaRegistryClient
+
+pytest_plugins = ["pytester"]
+
+
+def test_errors_have_the_programs_message():
+    with pytest.raises(raftsman.ClusterError, match="num.partitions.*many"):
+        raftsman.Cluster(overrides={"num.partitions": "many"})
+    with raftsman.Cluster(1, topics="orders", overrides={"auto.create.topics.enable": False}) as kafka:
+        with pytest.raises(raftsman.ClusterError, match="partition 1 of topic orders"):
+            kafka.leader("orders", 1)
+        assert kafka.leader("orders") is kafka.node(1)
+    assert not kafka.directory.exists()
+    with pytest.raises(raftsman.ClusterError, match="closed"):
+        kafka.node(1).start()
+
+
+@pytest.mark.raftsman(secure=True, topics=["orders"])
+def test_the_client_properties_of_a_secured_cluster_work(raftsman_cluster):
+    properties = raftsman_cluster.client_properties
+    assert properties["security.protocol"] == "SASL_SSL"
+    assert "orders" in AdminClient(properties).list_topics(timeout=120).topics
+    registry = SchemaRegistryClient(
+        {
+            "url": raftsman_cluster.schema_registry_url,
+            "ssl.ca.location": properties["ssl.ca.location"],
+            "basic.auth.user.info": f"{properties['sasl.username']}:{properties['sasl.password']}",
+        }
+    )
+    assert registry.register_schema("orders-value", Schema('"string"', "AVRO")) == 1
+
+
+def test_failed_tests_show_the_logs(pytester):
+    pytester.makepyfile("""
+        import pytest, raftsman
+        pytestmark = pytest.mark.raftsman(nodes=1)
+        def test_fixture(raftsman_cluster):
+            assert False
+        def test_block():
+            with raftsman.Cluster(1):
+                assert False
+        def test_passing(raftsman_cluster):
+            pass
+    """)
+    result = pytester.runpytest_subprocess("-rA")
+    result.assert_outcomes(failed=2, passed=1)
+    assert result.stdout.str().count("node 1 starts") == 2
+
+
+def test_a_killed_test_leaves_nothing_although_its_fork_lives():
+    script = """
+import os, raftsman, sys
+kafka = raftsman.Cluster(1)
+kafka.node(1).pause()
+if os.fork():
+    print(kafka.directory, flush=True)
+sys.stdin.read()
+"""
+    with subprocess.Popen([sys.executable, "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as test:
+        directory = test.stdout.readline().strip()
+        assert os.path.isdir(directory)
+        test.kill()
+        deadline = time.monotonic() + 120
+        while os.path.exists(directory):
+            assert time.monotonic() < deadline
+            assert not select.select([test.stdout], [], [], 0.02)[0], "the fork has exited"
