@@ -236,3 +236,12 @@ fn a_link_deletes_only_the_acls_that_it_has_added() {
     sync(world, |sync| sync.acls = Some(Vec::new()));
     assert!(world.image.acls.contains(&local) && world.image.acls.len() == before);
 }
+
+#[test]
+fn a_forced_resume_affects_only_named_or_failed_topics() {
+    let world = &mut linked();
+    for topics in [&[][..], &["orders"]] {
+        send(world, AlterLinkRequest { force: true, ..request("resume", topics) });
+        assert_eq!(mirror(world).ignores_tombstones, !topics.is_empty());
+    }
+}

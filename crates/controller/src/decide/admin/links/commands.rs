@@ -104,7 +104,7 @@ impl LinkChange<'_> {
         }
         for (topic, mirror) in chosen {
             authorize(self.call, Operation::Alter, &topic.name)?;
-            let changed = self.after(action, request.force, &topic.name, mirror)?;
+            let changed = self.after(action, request, &topic.name, mirror)?;
             self.store_mirror(topic.id, changed);
             self.draft.may_split();
         }
@@ -117,7 +117,13 @@ impl LinkChange<'_> {
         Ok(())
     }
 
-    fn after(&self, action: LinkAction, force: bool, topic: &str, before: &Mirror) -> Result<Mirror, RequestError> {
+    fn after(
+        &self,
+        action: LinkAction,
+        request: &AlterLinkRequest,
+        topic: &str,
+        before: &Mirror,
+    ) -> Result<Mirror, RequestError> {
         let reject =
             |why: &str| invalid(format!("Cannot {} topic {topic}, so nothing was changed. {why}", action.name()));
         let mut mirror = before.clone();
@@ -129,8 +135,10 @@ impl LinkChange<'_> {
                 return Err(reject("Topic deletion is disabled: set delete.topic.enable=true on the controllers."));
             }
             (LinkAction::Recopy, _) => authorize(self.call, Operation::Delete, topic)?,
-            (LinkAction::Resume, _) if force => {
-                mirror.ignores_tombstones |= before.failures.values().any(|it| *it == CopyFailure::TombstonesMissed);
+            (LinkAction::Resume, _) if request.force && !before.state.is_writable() => {
+                // `describe` shows a failure before it is stored, so a named topic does not need a stored one.
+                mirror.ignores_tombstones |= !request.topics.is_empty()
+                    || before.failures.values().any(|it| *it == CopyFailure::TombstonesMissed);
             }
             _ => {}
         }
