@@ -16,6 +16,8 @@ use raftsman_testkit::{
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
 
+use crate::links::rig;
+
 const PARTITIONS: i32 = 4;
 const RECORDS: i64 = 10;
 /// The group has read this many records of each partition.
@@ -76,6 +78,11 @@ fn pages_of_a_used_cluster() -> Vec<String> {
     let configs = [("remote.storage.enable".to_owned(), "true".to_owned())].into();
     cluster.tools().create(&NewTopic { name: "copied".to_owned(), configs, ..NewTopic::default() });
     Runtime::new().expect("a runtime").block_on(use_cluster(&cluster.bootstrap_servers()));
+    let (_source, source) = rig::start(&[]);
+    source.write("mirrored", "a");
+    let destination = rig::Side(cluster.access());
+    destination.follow(&source, "");
+    destination.wait_for_row("mirrored 0 following 1");
 
     wait_until("the tiered topic's metrics", PATIENCE, || {
         addresses.iter().any(|address| http::get(*address, "/metrics").contains("\nraftsman_remote_end_offset{"))

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::compat::browser::Browser;
 use crate::compat::{console_fields, console_reading as reading};
+use crate::links::rig;
 
 /// Limit for the page to show a lost node. A notification takes a fraction of a second on an idle
 /// machine, and the page's own polling is slower than this limit.
@@ -62,6 +63,21 @@ async fn write_records(bootstrap: &str) {
     }
 }
 
+fn shows_a_link_and_its_dead_source(cluster: &ProcessCluster, browser: &mut Browser) {
+    browser.click("Links");
+    browser.wait_for("There are no cluster links");
+    let (mut source, old) = rig::start(&[]);
+    old.write("mirrored", "a");
+    let new = rig::Side(cluster.access());
+    new.follow(&old, "--no-schemas");
+    browser.wait_until(r"/mirrored\s+following/.test(document.body.innerText)");
+    source.kill_all_at_once();
+    browser.wait_until(r"/mirrored\s+unavailable[\s1]+unknown/.test(document.body.innerText)");
+    browser.click("Cluster");
+    browser.wait_for("A cluster link needs attention");
+    new.run("link failover east");
+}
+
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_finds_records_and_sees_a_node_die() {
@@ -95,6 +111,7 @@ fn a_browser_finds_records_and_sees_a_node_die() {
     console_fields::exports_and_resends_exactly(&cluster, &runtime, &mut browser);
     reading::tells_what_became_of_transactions(&cluster, &runtime, &mut browser);
     reading::reads_and_writes_with_schemas(&cluster, &runtime, &mut browser);
+    shows_a_link_and_its_dead_source(&cluster, &mut browser);
 
     browser.click("Cluster");
     browser.wait_for("All is well");

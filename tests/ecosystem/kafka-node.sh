@@ -28,5 +28,6 @@ read -ra tuning <<< "${KAFKA_JVM_PERFORMANCE_OPTS:--server -XX:+UseG1GC -XX:MaxG
 read -ra heap <<< "${KAFKA_HEAP_OPTS:--Xmx512m}"
 read -ra format <<< "${KAFKA_FORMAT_OPTS:-}"
 java=(java "${tuning[@]}" -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$(dirname "$0")/*")
-[ -f "$data/meta.properties" ] || "${java[@]}" -Xmx64m kafka.tools.StorageTool format -t 4L6g3nShT-eMCtK--X86sw -c "$properties" "${format[@]}"
+[ -f "$data/meta.properties" ] || [[ $settings == *zookeeper.connect=* ]] ||
+    "${java[@]}" -Xmx64m kafka.tools.StorageTool format -t 4L6g3nShT-eMCtK--X86sw -c "$properties" "${format[@]}"
 exec "${java[@]}" "${heap[@]}" kafka.Kafka "$properties"

@@ -6,6 +6,6 @@ mod console;
 mod failover;
 mod kafkas_files;
 mod matrix;
-mod secrets;
+pub mod secrets;
 mod starting;
 mod token_issuer;

@@ -83,7 +83,7 @@ fn no_secret_is_logged() {
 }
 
 /// A secret as text, in base64, in hexadecimal, and as `Debug` prints bytes.
-fn spellings(secret: &str) -> [String; 4] {
+pub fn spellings(secret: &str) -> [String; 4] {
     let hexadecimal = secret.bytes().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
     let numbers = format!("{:?}", secret.as_bytes()).trim_matches(['[', ']']).to_owned();
     [secret.to_owned(), STANDARD_NO_PAD.encode(secret), hexadecimal, numbers]

@@ -38,6 +38,10 @@ impl Meter {
         Meter::start(Some(cluster.nodes.iter().filter_map(ProcessNode::process_id).collect()))
     }
 
+    pub fn of_processes(process_ids: &[u32]) -> Meter {
+        Meter::start(Some(process_ids.to_vec()))
+    }
+
     fn start(nodes: Option<Vec<u32>>) -> Meter {
         Meter { cpu_before: cpu_seconds(nodes.as_deref()), began: Instant::now(), nodes }
     }

@@ -39,13 +39,16 @@ pub fn java(folder: &str, class: &str, options: &str) -> Result<Command, String>
     fs::create_dir_all(&classes).map_err(text)?;
     let mut compile = Command::new("javac");
     compile.args(["-J-XX:TieredStopAtLevel=1", "-d"]).arg(&classes).arg("-cp").arg(jars.join("*"));
+    let mut files = Vec::new();
     for entry in fs::read_dir(sources(folder)).map_err(text)? {
         let path = entry.map_err(text)?.path();
         if path.extension().is_some_and(|extension| extension == "java") {
-            compile.arg(path);
+            files.push(path);
         }
     }
-    execute(&mut compile)?;
+    if !files.is_empty() {
+        execute(compile.args(files))?;
+    }
     let mut command = Command::new("env");
     // Spark listens on the address of the machine's name otherwise.
     command.arg("SPARK_LOCAL_IP=127.0.0.1").args(ENDS_WITH_PARENT);

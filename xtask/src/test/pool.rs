@@ -119,9 +119,17 @@ impl Pool {
 /// longest, then the other system tests.
 fn guess_ms(test: &Test) -> u64 {
     match &test.name {
-        name if ["docker", "upgrade", "conformance/", "kafka_directory", "takeover::cases", "corpus"]
-            .iter()
-            .any(|part| name.contains(part)) =>
+        name if [
+            "docker",
+            "upgrade",
+            "conformance/",
+            "kafka_directory",
+            "takeover::cases",
+            "links::kills",
+            "corpus",
+        ]
+        .iter()
+        .any(|part| name.contains(part)) =>
         {
             600_000
         }

@@ -1,0 +1,81 @@
+//! A source that loses or replaces records stops the mirror, and the mirror keeps its records.
+
+use std::process::Command;
+
+use raftsman_testkit::{PATIENCE, execute};
+
+use super::rig::{COMPACTED, assert_has, start};
+
+#[test]
+fn deleted_recreated_and_expired_sources_stop_only_their_topics() {
+    let ((source, old), (mut destination, new)) = (start(&[]), start(&[]));
+    old.create_topic("compacted", 1, &[&COMPACTED[..], &[("delete.retention.ms", "1")]].concat());
+    let failures = [
+        ("deleted", "source-deleted"),
+        ("recreated", "source-recreated"),
+        ("expired", "source-expired"),
+        ("compacted", "tombstones-missed"),
+    ];
+    for (topic, _) in failures {
+        old.write(topic, "a b");
+    }
+    new.follow(&old, "");
+    new.wait_for_output("link list", "following 4 0");
+
+    new.run("link pause east");
+    source.tools().delete_topic("deleted");
+    source.tools().delete_topic("recreated");
+    old.write("recreated", "x y z");
+    old.write("expired", "c d e");
+    old.delete_records("expired", 4);
+    old.compact("compacted");
+    new.run("link resume east");
+    for (topic, state) in failures {
+        new.wait_for_row(&format!("{topic} 0 {state} 2"));
+    }
+
+    destination.kill_all_at_once();
+    destination.start_nodes();
+    old.write("healthy", "a");
+    new.wait_for_row("healthy 0 following 1 1 0");
+    for (topic, state) in failures {
+        new.wait_for_row(&format!("{topic} 0 {state} 2"));
+        assert_eq!(new.read(topic), "0:a 1:b");
+    }
+    assert_has(&new.failing_health_check(), &["Status: failed", "expired-0 (source-expired)", "link recopy"]);
+    new.try_run("link promote east --timeout-ms 60000").expect_err("records are missing");
+
+    new.run("link recopy east --topic expired,recreated");
+    new.run("link resume east --topic compacted --force");
+    new.run("link failover east --topic deleted");
+    new.wait_for_output("link list", "following 5 0");
+    new.write("deleted", "c");
+    new.run("topics undelete expired --as saved");
+    let read = ["expired", "recreated", "deleted", "saved"].map(|topic| new.read(topic));
+    assert_eq!(read, ["4:e", "0:x 1:y 2:z", "0:a 1:b 2:c", "0:a 1:b"]);
+}
+
+#[test]
+fn a_source_that_returns_from_an_old_disk_image_is_detected() {
+    let ((mut source, old), (_destination, new)) = (start(&[]), start(&[]));
+    let write_both = |values| ["shorter", "rewritten"].map(|topic| old.write(topic, values));
+    let (data, image) = (source.node(1).data(), source.node(1).directory().join("image"));
+    write_both("a");
+    source.node(1).stop(PATIENCE);
+    execute(Command::new("cp").arg("-a").arg(&data).arg(&image)).unwrap();
+    source.start_nodes();
+    write_both("b c");
+    new.follow(&old, "");
+    new.wait_for_output("link list", "following 2 0");
+
+    new.run("link pause east");
+    source.node(1).kill();
+    source.node(1).wipe();
+    std::fs::rename(image, data).unwrap();
+    source.start_nodes();
+    old.write("rewritten", "x y z");
+    new.run("link resume east");
+    new.wait_for_row("shorter 0 source-truncated 3");
+    new.wait_for_row("rewritten 0 diverged 3");
+    assert_eq!([new.read("shorter"), new.read("rewritten")], ["0:a 1:b 2:c"; 2]);
+}

@@ -1,0 +1,105 @@
+//! Links between secured clusters.
+
+use std::process::Command;
+
+use raftsman_testkit::{Access, ClusterOptions, Identity, PATIENCE, ProcessCluster, Protection, wait_until};
+
+use super::rig::{GROUP, SETTINGS, Side, assert_has, start};
+use crate::security::secrets::spellings;
+
+/// Starts a secured node. Returns its administrator, and a user without permissions.
+fn start_secured(protection: Protection) -> (ProcessCluster, Side, Identity) {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &SETTINGS));
+    let user = protection.identity(Protection::USER, &cluster.close(protection));
+    cluster.start_nodes();
+    let administrator = Side(cluster.access());
+    (cluster, administrator, user)
+}
+
+/// Grants the permissions that the manual lists for the source.
+fn allow_reading(source: &ProcessCluster) {
+    source.allow(Protection::USER, &["--topic", "orders", "--operation", "Read", "--operation", "DescribeConfigs"]);
+    source.allow(Protection::USER, &["--group", GROUP, "--operation", "Describe"]);
+}
+
+fn create_command(source: &ProcessCluster, properties: &str) -> String {
+    let file = source.nodes[0].directory().join("source.properties");
+    std::fs::write(&file, properties).expect("the file is writable");
+    format!("link create east --from {} --source-config {}", source.bootstrap_servers(), file.display())
+}
+
+#[test]
+fn read_permissions_suffice_and_the_password_is_in_no_output_log_or_backup() {
+    let (source, old, user) = start_secured(Protection::Scram);
+    let password = &user.password.as_ref().unwrap().secret;
+    let bucket = tempfile::tempdir().unwrap();
+    let url = format!("file://{}", bucket.path().display());
+    let (mut destination, new) = start(&[
+        ("remote.log.storage.system.enable", "true"),
+        ("remote.storage.url", &url),
+        ("backup.interval.ms", "500"),
+    ]);
+    destination.node(1).set_environment("RUST_LOG", "trace");
+    destination.node(1).kill();
+    destination.start_nodes();
+    old.write("orders", "a b");
+    old.commit("orders", 1);
+
+    let mistyped = user.properties().replace(password, &format!("{password}x"));
+    let mut printed = new.try_run(&create_command(&source, &mistyped)).expect_err("the password is wrong");
+    assert_has(&printed.to_lowercase(), &["authentication"]);
+    let create = create_command(&source, &user.properties());
+    source.allow(Protection::USER, &["--topic", "orders", "--operation", "Describe"]);
+    assert_has(&new.run(&format!("{create} --dry-run")), &["Note: orders", "Read"]);
+    allow_reading(&source);
+    printed += &new.run(&create);
+    printed += &new.wait_for_row("orders 0 following 2 2 0");
+    printed += &new.run("kafka-configs --describe --all --topic orders");
+    let is_in_backup = |text: &str| {
+        Command::new("grep").args(["-rqF", "--", text]).arg(bucket.path()).status().expect("grep runs").success()
+    };
+    wait_until("a backup with the mirror topic", PATIENCE, || is_in_backup("orders"));
+    printed += &new.promote("");
+    assert_eq!((new.read("orders").as_str(), new.committed("orders")), ("0:a 1:b", Some(1)));
+
+    destination.kill_all_at_once();
+    printed += &destination.node(1).output();
+    for spelling in spellings(password) {
+        assert_eq!(printed.lines().find(|line| line.contains(&spelling)), None);
+        assert!(!is_in_backup(&spelling));
+    }
+}
+
+#[test]
+fn acls_follow_over_mtls_and_managing_a_link_needs_permissions() {
+    let (source, old, certificate) = start_secured(Protection::MutualTls);
+    let (destination, new, identity) = start_secured(Protection::MutualTls);
+    let user = Side(Access { identity, ..destination.access() });
+    old.write("orders", "a");
+    allow_reading(&source);
+    source.allow(Protection::USER, &["--cluster", "--operation", "Describe", "--operation", "DescribeConfigs"]);
+    let acl = |name: &str| format!("--allow-principal User:{name} --topic orders --operation Read --force");
+    old.run(&format!("kafka-acls --add {}", acl("copied")));
+    new.run(&format!("kafka-acls --add {}", acl("local")));
+    old.run("kafka-configs --alter --user copied --add-config producer_byte_rate=12345");
+    let create = create_command(&source, &certificate.properties());
+    new.run(&format!("{create} --acls --quotas"));
+    new.wait_for_row("orders 0 following 1");
+    new.wait_for_output("kafka-acls --list", "User:copied");
+    new.wait_for_output("kafka-configs --describe --user copied", "12345");
+    old.run(&format!("kafka-acls --remove {}", acl("copied")));
+    wait_until("the ACL's removal", PATIENCE, || !new.run("kafka-acls --list").contains("User:copied"));
+    assert_has(&new.run("kafka-acls --list"), &["User:local"]);
+
+    let assert_denied = |line: &str, permission| assert_has(&user.try_run(line).expect_err(line), &[permission]);
+    assert_denied("link list", "Describe");
+    destination.allow(Protection::USER, &["--cluster", "--operation", "Describe"]);
+    assert_denied(&format!("{create} --dry-run"), "Alter");
+    for verb in ["pause", "resume", "promote", "failover", "delete", "recopy --topic orders"] {
+        assert_denied(&format!("link {verb} east"), "Alter");
+    }
+    destination.allow(Protection::USER, &["--cluster", "--operation", "Alter"]);
+    assert_denied("link failover east", "Alter");
+    destination.allow(Protection::USER, &["--topic", "orders", "--operation", "Alter"]);
+    user.promote("");
+}
