@@ -1,6 +1,6 @@
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
 use raftsman_testkit::power::LoopDisks;
-use raftsman_testkit::{Need, PATIENCE, require};
+use raftsman_testkit::{ClusterOptions, Need, PATIENCE, ProcessCluster, require};
 use rustix::io::Errno;
 
 use super::loaded_cluster::{LoadedCluster, TOPIC};
@@ -13,6 +13,26 @@ fn a_failing_flush_takes_the_leadership_away_until_the_node_restarts() {
 #[test]
 fn a_failing_write_takes_the_leadership_away_until_the_node_restarts() {
     loses_its_directory(DiskFault::Failing(DiskCall::Write, DiskFiles::Logs, Errno::IO));
+}
+
+#[test]
+fn an_idle_node_notices_that_its_log_directories_disappear() {
+    let settings = [("replica.high.watermark.checkpoint.interval.ms", "100")];
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &settings));
+    let [metadata, first, second] = ["metadata", "first", "second"].map(|name| cluster.node(1).directory().join(name));
+    cluster.node(1).set("metadata.log.dir", &metadata.display().to_string());
+    cluster.node(1).set("log.dirs", &format!("{},{}", first.display(), second.display()));
+    cluster.start_nodes();
+    cluster.tools().run("health", &[]).expect("both directories work");
+
+    // An unmounted disk leaves an empty directory.
+    std::fs::rename(&first, first.with_extension("away")).expect("the directory exists");
+    std::fs::create_dir(&first).expect("the name is free");
+    cluster.node(1).wait_for_line(&["the log directory is offline", "has disappeared", "first"]);
+    assert!(cluster.tools().run("health", &[]).is_err(), "a directory is offline");
+
+    std::fs::rename(&second, second.with_extension("away")).expect("the directory exists");
+    assert_eq!(cluster.node(1).wait_for_exit(PATIENCE).code(), Some(1), "it has no other directory");
 }
 
 fn loses_its_directory(fault: DiskFault) {

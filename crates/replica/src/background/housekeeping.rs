@@ -88,7 +88,10 @@ impl Housekeeping {
         let now = core.now();
         if now >= self.checkpoint_at {
             self.checkpoint_at = now + core.config.checkpoint_interval;
-            inner.directories.iter().for_each(|directory| directory.check_space());
+            for directory in inner.directories.iter().filter(|directory| !directory.is_offline()) {
+                directory.check_presence(core);
+                directory.check_space();
+            }
             if core.activity.take() {
                 inner.replicas().iter().for_each(|replica| replica.flush_or_release());
                 checkpoint_directories(inner, &inner.directories);

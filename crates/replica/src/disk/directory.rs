@@ -63,6 +63,7 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     space: DiskSpace,
     /// Limits how often too many open files are logged.
     open_files_log: Mutex<LogLimiter>,
+    had_meta_properties: bool,
     offline: AtomicBool,
     cordoned: AtomicBool,
 }
@@ -87,6 +88,7 @@ impl<O: DirectoryOwner> Directory<O> {
         Directory {
             id,
             path: files.path().to_owned(),
+            had_meta_properties: files.has_meta_properties().unwrap_or(true),
             files,
             flushes: FlushQueue::default(),
             turns: TurnSchedule::default(),
@@ -144,6 +146,17 @@ impl<O: DirectoryOwner> Directory<O> {
     pub fn queue_checkpoint(self: &Arc<Self>, owner: &O) {
         if !self.checkpoint_queued.swap(true, Ordering::AcqRel) {
             owner.checkpoint_later(Arc::clone(self));
+        }
+    }
+
+    /// Takes the directory offline if it has disappeared. Writes do not reveal that, because open files stay writable.
+    pub fn check_presence(self: &Arc<Self>, owner: &O) {
+        match self.files.has_meta_properties() {
+            Ok(false) if self.had_meta_properties => {
+                self.fail(owner, &"its meta.properties has disappeared; check that the disk is still mounted");
+            }
+            Err(error) if error.kind() != std::io::ErrorKind::OutOfMemory => self.fail(owner, &error),
+            _ => {}
         }
     }
 
