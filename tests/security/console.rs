@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use raftsman_client::NewTopic;
 use raftsman_testkit::{ClusterOptions, PATIENCE, Password, ProcessCluster, Protection, http, wait_until};
 use serde_json::json;
@@ -102,6 +103,29 @@ fn without_an_authorizer_the_audit_log_still_names_the_user() {
         let (status, answer) = ask(console, path, &alice, body);
         assert_eq!(status, 200, "{answer}");
         cluster.node(1).wait_for_line(&["audit: changed", "User:alice", line]);
+    }
+}
+
+#[test]
+fn changing_a_compatibility_level_needs_more_than_read_permission() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[("console.write.enable", "true")]));
+    let _certificates = cluster.close(Protection::Scram);
+    let (console, registry) = (cluster.node(1).free_address(), cluster.node(1).free_address());
+    cluster.node(1).set("console.listener", &console.to_string());
+    cluster.node(1).set("schema.registry.listener", &registry.to_string());
+    cluster.start_nodes();
+    cluster.allow(Protection::USER, &["--operation", "Read", "--topic", "orders"]);
+    let (alice, admin) = (log_in(console, Protection::USER), log_in(console, Protection::ADMINISTRATOR));
+    let login = format!("{}:{}", Protection::ADMINISTRATOR, Password::of(Protection::ADMINISTRATOR, None).secret);
+    let credentials = format!("Content-Type: application/json\nAuthorization: Basic {}", BASE64_STANDARD.encode(login));
+    let (status, answer) = ask(registry, "/subjects/orders-value/versions", &credentials, r#"{"schema":"\"int\""}"#);
+    assert_eq!(status, 200, "{answer}");
+    for (user, expected) in [(&alice, 403), (&admin, 200)] {
+        let change = r#"{"compatibility":"FULL_TRANSITIVE"}"#;
+        let (status, answer) = ask(console, "/api/schema-settings?subject=orders-value", user, change);
+        assert_eq!(status, expected, "{answer}");
+        let (status, answer) = ask(console, "/api/schema?subject=orders-value", &alice, "");
+        assert_eq!((status, answer.contains("FULL_TRANSITIVE")), (200, expected == 200), "{answer}");
     }
 }
 
