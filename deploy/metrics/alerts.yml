@@ -71,6 +71,33 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A transaction on {{ $labels.instance }} is stuck and blocks read_committed consumers"
+      - alert: RaftsmanLinkFailed
+        expr: sum by (link, topic) (raftsman_link_failed_partitions) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Link {{ $labels.link }} has stopped copying {{ $labels.topic }}: raftsman link describe shows the remedy"
+      - alert: RaftsmanLinkSourceUnavailable
+        expr: max by (link) (raftsman_link_last_response_age_seconds and on (link, topic) raftsman_link_partitions{state=~"following|checking|promoting|unavailable"}) > 60
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Link {{ $labels.link }} has been unable to fetch from its source for {{ $value | humanizeDuration }}"
+      - alert: RaftsmanLinkCannotWrite
+        expr: sum by (link, topic) (raftsman_link_partitions{state="unavailable"}) > 0 unless max by (link, topic) (raftsman_link_last_response_age_seconds) > 60
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Link {{ $labels.link }} reaches its source, but cannot copy {{ $labels.topic }}: raftsman link describe shows the cause"
+      - alert: RaftsmanLinkOffsetsOld
+        expr: raftsman_link_last_sync_age_seconds > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} has not copied group offsets or new topics for {{ $value | humanizeDuration }}"
+      - alert: RaftsmanLinkLagGrows
+        expr: min_over_time(raftsman_link_lag_offsets[15m]) > max_over_time(raftsman_link_lag_offsets[15m] offset 30m)
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} copies {{ $labels.topic }} more slowly than the source receives records"
       - alert: RaftsmanBackupOld
         expr: raftsman_backup_age_seconds > 2 * raftsman_backup_interval_seconds
         for: 5m

@@ -31,6 +31,8 @@ pub enum Command {
     Health(crate::health::HealthArguments),
     /// Rebalance replicas across brokers, or drain a broker to decommission it.
     Balance(crate::balance::BalanceArguments),
+    /// Mirror topics from another cluster with the same offsets, and switch over to them.
+    Link(crate::link::Arguments),
     /// List deleted topics, or undelete one.
     Topics(crate::deleted_topics::Arguments),
     /// Restore a cluster or topic from backups in object storage.

@@ -14,6 +14,8 @@ use raftsman_tools::kafka::{ConnectionArguments, Table, TableStyle, describe_uns
 use raftsman_tools::output::say;
 use raftsman_types::{TopicId, TopicPartition, Uuid, WallTime};
 
+use crate::units::span;
+
 const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 /// How long the brokers may take to open the replicas.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -115,14 +117,6 @@ fn table<'a>(topics: impl Iterator<Item = &'a DeletedTopic>) -> Table {
         ]);
     }
     table
-}
-
-fn span(ms: i64) -> String {
-    match ms.max(0) / 1000 {
-        seconds @ ..120 => format!("{seconds} s"),
-        seconds @ ..7200 => format!("{} min", seconds / 60),
-        seconds => format!("{} h", seconds / 3600),
-    }
 }
 
 /// Never guesses among several: the last one may be an empty topic that a client created by asking

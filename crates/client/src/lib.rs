@@ -18,6 +18,7 @@ mod error;
 mod group;
 mod history;
 pub mod internal_topics;
+pub mod link_status;
 mod metadata;
 mod missing_login;
 mod options;

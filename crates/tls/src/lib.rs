@@ -15,6 +15,7 @@ mod dry_run;
 mod error;
 mod explain;
 mod identity;
+mod inline;
 mod java_regex;
 mod mapping;
 mod path;

@@ -1,10 +1,11 @@
 //! `raftsman health`: checks cluster health.
 //!
-//! `directories`, `leaders`, `nodes` and `quorum` each run one check, and `report` evaluates the results.
+//! `directories`, `leaders`, `links`, `nodes` and `quorum` each run one check, and `report` evaluates the results.
 //! Scripts parse the output: lines keep their form, and new ones avoid the words of the old ones.
 
 mod directories;
 mod leaders;
+mod links;
 mod nodes;
 mod quorum;
 mod report;
@@ -123,7 +124,8 @@ async fn check_cluster(
         let quorum = quorum::ask(server, deadline).await;
         (nodes::ask(client, &view.cluster, arguments.servers().collect(), &quorum).await, quorum)
     };
-    let (directories, leaders, (nodes, quorum), min_in_sync) = tokio::join!(
+    let (links, directories, leaders, (nodes, quorum), min_in_sync) = tokio::join!(
+        links::ask(server, deadline),
         directories::ask(client, &view.cluster, &view.topics, deadline),
         leaders::ask(client, &view.topics, deadline),
         membership,
@@ -149,6 +151,7 @@ async fn check_cluster(
     Ok(Report {
         directories,
         leaders,
+        links,
         nodes,
         quorum: Some(quorum),
         spare_replicas: min_in_sync.and_then(|least| leaders::least_spare(&view.topics, &least)),

@@ -5,6 +5,7 @@ use raftsman_types::listed;
 
 use super::directories::Directories;
 use super::leaders::Leaders;
+use super::links::Links;
 use super::quorum::Quorum;
 
 /// What there is to say about a cluster.
@@ -17,6 +18,7 @@ pub struct Report {
     pub has_controller: bool,
     pub directories: Directories,
     pub leaders: Leaders,
+    pub links: Links,
     /// A line for each address that does not lead to the expected broker or cluster.
     pub nodes: Vec<String>,
     /// Advice that does not fail the check.
@@ -39,6 +41,7 @@ impl Report {
             fenced: cluster.brokers.iter().filter(|b| b.is_fenced).map(|b| b.node_id).collect(),
             directories: Directories::default(),
             leaders: Leaders::default(),
+            links: Links::default(),
             nodes: Vec::new(),
             warning: None,
             quorum: None,
@@ -53,6 +56,7 @@ impl Report {
         self.has_controller
             && amiss.iter().all(|list| list.is_empty())
             && self.fenced.is_empty()
+            && self.links.errors.is_empty()
             && self.leaders.unserved.is_empty()
             && self.quorum.as_ref().is_none_or(Quorum::is_well)
     }
@@ -103,6 +107,7 @@ impl Report {
             lines.push(format!("Not checked, unreachable from here: {}", self.leaders.unreachable.join(", ")));
         }
         lines.extend(self.nodes.iter().chain(&self.warning).cloned());
+        lines.extend(self.links.summaries.iter().chain(&self.links.errors).cloned());
         if let Some(quorum) = &self.quorum {
             lines.extend([quorum.line(), self.survival(quorum)]);
         }

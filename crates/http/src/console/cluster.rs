@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
-use raftsman_metadata::{BrokerState, MetadataImage, PartitionImage, TopicImage, features};
+use raftsman_metadata::{BrokerState, MetadataImage, PartitionImage, Resource, TopicImage, features};
 use raftsman_net::join_host_port;
 use raftsman_types::{BrokerId, Principal, is_internal_topic};
 use serde_json::{Value, json};
@@ -47,6 +47,7 @@ pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, qu
     {
         view["user"] = (**name).into();
     }
+    view["hasLinks"] = (!console.metadata.load().links.is_empty() && user.may_describe(Resource::Cluster)).into();
     view["hasSession"] = user.has_session.into();
     let mut events = console.feed.latest();
     events.retain_mut(|timed| timed.event.restrict(|resource| user.may_describe(resource)));

@@ -49,6 +49,7 @@ fn summary(image: &MetadataImage, topic: &TopicImage, disks: &Disks) -> Value {
         "bytes": bytes.reduce(|all, more| all + more),
         "bucketBytes": remote().map(|log| log.bytes).reduce(u64::saturating_add),
         "isTiered": remote().any(|log| log.usage == RemoteLogUse::Tiered),
+        "isMirror": image.read_only_mirror(topic.id).is_some(),
         "underReplicated": under_replicated,
         "readOnly": read_only,
         "leaderless": leaderless,

@@ -8,6 +8,7 @@ mod clients;
 mod controller;
 #[cfg(test)]
 mod documentation;
+mod links;
 mod page;
 mod process;
 mod proxy;
@@ -86,6 +87,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
             broker::write(&mut page, &broker, &groups.unwrap_or(none));
             clients::write(&mut page, &broker.client_metrics);
             backup::write(&mut page, broker.config.remote.as_ref(), &last_backup_ms);
+            links::write(&mut page, &broker.links.local());
             quotas::write(&mut page, &broker.quotas);
             registry::write(&mut page, &broker.schemas);
         }

@@ -174,6 +174,20 @@ metrics! {
         DIRECTORY_FREE = Gauge "raftsman_log_directory_free_bytes" ["directory"]
             "Free disk space of the log directory at the last check.";
     }
+    "Cluster links" {
+        LINK_PARTITIONS = Gauge "raftsman_link_partitions" ["link", "topic", "state"]
+            "Mirror partitions that this broker leads, by state.";
+        LINK_FAILED = Gauge "raftsman_link_failed_partitions" ["link", "topic"]
+            "Mirror partitions that this broker leads and that have stopped until an operator acts.";
+        LINK_LAG = Gauge "raftsman_link_lag_offsets" ["link", "topic"]
+            "Offsets not yet copied to the partitions that this broker leads. NaN if any lag is unknown.";
+        LINK_RESPONSE_AGE = Gauge "raftsman_link_last_response_age_seconds" ["link", "topic"]
+            "Longest time since a successful fetch from the source, among the partitions that this broker leads.";
+        LINK_SYNC_AGE = Gauge "raftsman_link_last_sync_age_seconds" ["link"]
+            "Time since topic settings and group offsets were last copied. One broker reports it for each link.";
+        LINK_BYTES = Counter "raftsman_link_copied_bytes_total" ["link"]
+            "Bytes that this broker has copied from the source.";
+    }
     "Backups" {
         BACKUP_AGE = Gauge "raftsman_backup_age_seconds" []
             "Time since the last metadata backup, or since this broker became responsible for backups. 0 on other \

@@ -94,7 +94,7 @@ impl Import {
             ),
             level::OLDEST..=level::NEWEST => {}
             newer => self.refuse(format!(
-                "metadata.version={newer} is from a Kafka after 4.4: use a newer Raftsman, or copy with MirrorMaker 2"
+                "metadata.version={newer} is from a Kafka after 4.4: use a newer Raftsman, or copy with raftsman link"
             )),
         }
         let has_zk_broker = kafka.brokers.values().any(|broker| broker.is_migrating_zk_broker && !broker.fenced);
@@ -114,7 +114,7 @@ impl Import {
                 self.add(MetadataRecord::SetFeatureLevel { name: name.into(), level });
             } else {
                 self.refuse(format!(
-                    "the feature {name}={level} is not supported: lower it with kafka-features, or copy with MirrorMaker 2"
+                    "the feature {name}={level} is not supported: lower it with kafka-features, or copy with raftsman link"
                 ));
             }
         }

@@ -69,7 +69,7 @@ impl Import {
                 Fate::LeftOut => losses.push(format!("{key} of {resources} is left out: {why}")),
                 Fate::Tiered => self.refuse(format!(
                     "tiered storage is on for {resources}, and the remote records could not be read: turn it off under \
-                     Kafka, or copy with MirrorMaker 2"
+                     Kafka, or copy with raftsman link"
                 )),
                 Fate::Refused => {
                     self.refuse(format!("{key} of {resources} cannot be migrated ({why}): change it under Kafka"))

@@ -123,6 +123,12 @@ impl Properties {
         )
     }
 
+    /// The properties that the tool has asked for.
+    pub fn used(&self) -> BTreeMap<String, String> {
+        let used = self.values.iter().filter(|(key, _)| self.asked.borrow().contains(*key));
+        used.map(|(key, value)| (key.clone(), value.trim().to_owned())).collect()
+    }
+
     /// The keys that the tool has not asked for, each with a similar one that it knows.
     pub fn unused(&self) -> Vec<String> {
         let asked = self.asked.borrow();

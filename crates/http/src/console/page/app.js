@@ -6,6 +6,7 @@ import { h, showDialog, update } from './dom.js';
 import { duration, times } from './format.js';
 import { groups, group } from './groups.js';
 import { openJump } from './jump.js';
+import { links } from './links.js';
 import { follow, live, onChange } from './live.js';
 import { showLogin, showUser } from './login.js';
 import { sentence, trouble } from './pieces.js';
@@ -27,6 +28,7 @@ const ROUTES = [
   [/^\/groups\/([^/]+)$/, group, '#/groups'],
   [/^\/schemas$/, schemas, '#/schemas'],
   [/^\/schemas\/([^/]+)$/, subject, '#/schemas'],
+  [/^\/links$/, links, '#/links'],
   [/^\/users$/, users, '#/users'],
   [/^\/acls$/, acls, '#/users'],
   [/^\/quotas$/, quotas, '#/users'],
@@ -191,7 +193,7 @@ function theme(next) {
 const KEYS = [
   ['/', 'Search or filter what is shown'],
   ['Ctrl K', 'Go to a topic or group'],
-  ['C   T   G   S   A', 'Cluster, topics, groups, schemas, access'],
+  ['C   T   G   S   L   A', 'Cluster, topics, groups, schemas, links, access'],
   ['↑  ↓', 'Move through a list'],
   ['Enter', 'Open'],
   ['Esc', 'Close'],
@@ -240,6 +242,7 @@ function onKey(event) {
     t: () => { location.hash = '#/topics'; },
     g: () => { location.hash = '#/groups'; },
     s: () => { location.hash = '#/schemas'; },
+    l: () => { location.hash = '#/links'; },
     a: () => { location.hash = '#/users'; },
     u: () => { times.toggle(); current.redraw(); },
     d: () => theme(true),

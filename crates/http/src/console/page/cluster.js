@@ -3,7 +3,7 @@
 import { copy, h } from './dom.js';
 import { bytes, duration, number, plural, time } from './format.js';
 import { live, now, onChange } from './live.js';
-import { bar, link, loading, stale, trouble } from './pieces.js';
+import { bar, fact, link, loading, stale, trouble } from './pieces.js';
 import { ask } from './server.js';
 import { settingsList } from './settings.js';
 
@@ -18,6 +18,11 @@ export function cluster(page) {
   page.every(2000, async () => {
     moves = live.cluster?.moving === 0 ? [] : (await ask('moves', {}, { signal: page.signal })).moves;
   });
+  let brokenLinks = [];
+  page.every(2000, async () => {
+    const links = live.cluster?.hasLinks ? (await ask('links', {}, { signal: page.signal })).links : [];
+    brokenLinks = links.filter(({ problems }) => problems.length).map(({ name }) => name);
+  });
   const ticking = setInterval(() => live.cluster?.brokers.some(broker => broker.state === 'down') && page.redraw(), 1000);
   page.signal.addEventListener('abort', () => clearInterval(ticking));
   return () => {
@@ -25,7 +30,7 @@ export function cluster(page) {
     // The notice above says what is wrong.
     if (!state) return live.lostAt ? null : loading();
     return [
-      headline(state),
+      headline({ ...state, brokenLinks }),
       h('section', { 'aria-label': 'Brokers' }, brokerTable(state, disks), legend(state)),
       moves.length > 0 && h('section', {}, h('h2', {}, 'Ongoing reassignments'), moveList(moves, state.moving)),
       h('div.columns', {},
@@ -56,6 +61,9 @@ function verdict(state) {
   if (state.underReplicated > 0) {
     return ['warn', 'Replicas are catching up', `${plural(state.underReplicated, 'partition is', 'partitions are')} under-replicated. Clients can read and write everything.`];
   }
+  if (state.brokenLinks.length) {
+    return ['warn', 'A cluster link needs attention', ['Mirror topics may be out of date: ', h('a', { href: '#/links' }, state.brokenLinks.join(', ')), '.']];
+  }
   if (state.moving > 0) return ['good', 'Partitions are moving', 'All other replicas are in sync. Clients can read and write everything.'];
   return ['good', 'All is well', 'Every replica is in sync.'];
 }
@@ -71,8 +79,6 @@ function headline(state) {
       fact('Partitions', number(state.partitions)), fact('Controller', state.controller === null ? 'none' : `Node ${state.controller}`),
       state.kafka && fact('Protocol', `Kafka ${state.kafka.split('-')[0]}`)));
 }
-
-const fact = (name, value, href) => h('div', {}, h('dt', {}, name), h('dd', {}, href ? h('a', { href }, value) : value));
 
 function brokerTable(state, disks) {
   const row = broker => {

@@ -24,6 +24,9 @@ export const stale = page => page.failure && h('p.stale', { role: 'status' }, `$
 
 export const empty = (title, ...advice) => h('div.empty', {}, h('p', {}, h('strong', {}, title)), advice.length > 0 && h('p', {}, advice));
 
+/** @type {(name: string, value: unknown, href?: string) => Element} */
+export const fact = (name, value, href) => h('div', {}, h('dt', {}, name), h('dd', {}, href ? h('a', { href }, value) : value));
+
 // Each head is a selector and a title.
 export const table = (heads, rows) => h('table', {},
   h('thead', {}, h('tr', {}, heads.map(([cell, title]) => h(cell, { scope: 'col' }, title)))), h('tbody', {}, rows));

@@ -56,14 +56,14 @@ function health(topic) {
   if (topic.readOnly) return h('span.state.bad', {}, `${number(topic.readOnly)} reject writes`);
   if (topic.underReplicated) return h('span.state.warn', {}, `${number(topic.underReplicated)} not in sync`);
   if (topic.moving) return h('span.state', {}, `${number(topic.moving)} moving`);
-  return h('span.state.good', {}, 'in sync');
+  return h('span.state.good', {}, topic.isMirror ? 'local replicas in sync' : 'in sync');
 }
 
 function topicTable(page, rows) {
   const largest = Math.max(...rows.map(topic => topic.bytes ?? 0));
   const hasBucket = rows.some(topic => topic.bucketBytes !== null);
   const row = topic => h('tr', { 'data-key': topic.name, 'data-row': true },
-    h('th', { scope: 'row' }, h('a.mono.whole', { href: link('topics', topic.name) }, topic.name)),
+    h('th', { scope: 'row' }, h('a.mono.whole', { href: link('topics', topic.name) }, topic.name), topic.isMirror && h('span.tag', {}, 'mirror')),
     h('td.num', { 'data-label': 'partitions' }, number(topic.partitions)),
     h('td.num.wide', { 'data-label': 'replicas' }, `× ${topic.replicas}`),
     h('td.num.size', {}, bar(topic.bytes ?? 0, largest, 'plain'), h('span', {}, bytes(topic.bytes))),
@@ -105,7 +105,7 @@ export function topic(page, name, chosen = 'records') {
         h('p.crumb', {}, h('a', { href: '#/topics' }, 'Topics')),
         h('h1.mono', {}, name),
         state && h('p', {}, parts.filter(Boolean).join(' · '), ' ', health(state)),
-        h('div.actions', {},
+        state?.isMirror ? h('div.actions', {}, h('a', { href: '#/links' }, 'Read-only mirror of another cluster')) : h('div.actions', {},
           // Groups and transactions would not survive these changes of their topics.
           state && !state.isInternal && [action('Add partitions', () => addPartitions(page, state)),
             action('Delete records', () => deleteRecords(page, state), 'danger'), action('Delete the topic', () => deleteTopic(page, state), 'danger')],

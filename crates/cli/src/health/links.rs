@@ -1,0 +1,34 @@
+use raftsman_client::Client;
+use raftsman_client::link_status::problems;
+use raftsman_types::ErrorCode;
+use tokio::time::{Instant, timeout_at};
+
+use crate::link::describe::headline;
+
+const ERRORS_PER_LINK: usize = 10;
+
+/// The report's lines about cluster links.
+#[derive(Debug, Default)]
+pub struct Links {
+    pub summaries: Vec<String>,
+    pub errors: Vec<String>,
+}
+
+pub async fn ask(server: &Client, deadline: Instant) -> Links {
+    let mut report = Links::default();
+    match timeout_at(deadline, server.describe_links(None)).await {
+        Ok(Ok(links)) => {
+            for link in &links {
+                report.summaries.push(headline(link));
+                let problems = problems(link).into_iter().take(ERRORS_PER_LINK);
+                report.errors.extend(problems.map(|problem| format!("Link error: {}: {problem}", link.name)));
+            }
+        }
+        // Kafka and older releases have no links. The quorum check reports the missing permission.
+        Ok(Err(error))
+            if matches!(error.code(), Some(ErrorCode::UnsupportedVersion | ErrorCode::ClusterAuthorizationFailed)) => {}
+        Ok(Err(error)) => report.errors.push(format!("Links unknown: {error}")),
+        Err(_) => report.errors.push("Links unknown: the request timed out".to_owned()),
+    }
+    report
+}

@@ -1,0 +1,128 @@
+use std::path::PathBuf;
+
+use clap::builder::NonEmptyStringValueParser;
+use clap::{Args, Subcommand};
+use raftsman_metadata::LinkAction;
+use raftsman_protocol::messages::alter_link::AlterLinkRequest;
+use raftsman_tools::kafka::{ConnectionArguments, servers};
+
+#[derive(Debug, Args)]
+#[command(after_help = "--bootstrap-server and --command-config always refer to the destination cluster.")]
+pub struct Arguments {
+    #[command(flatten)]
+    pub(super) connection: ConnectionArguments,
+    #[command(subcommand)]
+    pub(super) verb: Verb,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum Verb {
+    /// Start mirroring a source cluster, or replace all options of an existing link.
+    Create(Create),
+    /// List the links with their state and lag.
+    List,
+    /// Show the state, lag and errors of each mirror topic.
+    Describe {
+        /// Name of the link. Defaults to all links.
+        name: Option<String>,
+        /// Show the partitions of only these topics.
+        #[arg(long = "topic", alias = "topics", value_name = "TOPIC", value_delimiter = ',', requires = "name")]
+        topics: Vec<String>,
+        /// Show every partition with its offsets.
+        #[arg(long)]
+        partitions: bool,
+    },
+    /// Stop copying. The topics stay read-only.
+    Pause(Selection),
+    /// Continue copying, recheck failed topics, or cancel a promotion.
+    Resume {
+        #[command(flatten)]
+        selection: Selection,
+        /// Continue past expired records and missed tombstones, until the next resume without this flag.
+        #[arg(long)]
+        force: bool,
+    },
+    /// Wait until everything is copied, then make the topics writable. Stop the source's clients first.
+    Promote(Transition),
+    /// Make the topics writable without the source, and abort open transactions. Cannot be undone.
+    Failover(Transition),
+    /// Move the topics named by --topic to the deleted topics, and copy them again.
+    Recopy(Transition),
+    /// Remove a link after its promotion or failover. The topics stay.
+    Delete(Target),
+}
+
+#[derive(Debug, Args)]
+pub struct Target {
+    /// Name of the link.
+    pub name: String,
+    /// Show what would happen without changing anything.
+    #[arg(long)]
+    pub dry_run: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct Selection {
+    #[command(flatten)]
+    pub target: Target,
+    /// Apply only to this topic. Repeat the flag, or separate names with commas.
+    #[arg(long = "topic", alias = "topics", value_name = "TOPIC", value_delimiter = ',')]
+    pub topics: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct Transition {
+    #[command(flatten)]
+    pub selection: Selection,
+    /// How long to wait, in milliseconds. The cluster continues the operation after a timeout.
+    #[arg(long, default_value_t = 600_000, value_name = "MS")]
+    pub timeout_ms: u64,
+}
+
+#[derive(Debug, Args)]
+pub struct Create {
+    #[command(flatten)]
+    pub target: Target,
+    /// Brokers of the source cluster, as a comma-separated list of host:port.
+    #[arg(long, value_name = "HOST:PORT", value_parser = servers)]
+    pub from: String,
+    /// Client properties file with the TLS and SASL settings for the source cluster.
+    #[arg(long, value_name = "FILE")]
+    pub source_config: Option<PathBuf>,
+    /// Mirror the topics whose whole name matches, such as 'orders|billing-.*'. Defaults to all topics.
+    #[arg(long, value_name = "REGEX", value_parser = NonEmptyStringValueParser::new())]
+    pub topics: Option<String>,
+    /// Copy the offsets of the groups whose whole name matches. Defaults to all groups.
+    #[arg(long, value_name = "REGEX", value_parser = NonEmptyStringValueParser::new())]
+    pub groups: Option<String>,
+    /// Do not mirror the schema registry's topic.
+    #[arg(long)]
+    pub no_schemas: bool,
+    /// Copy ACLs, except those on the cluster resource.
+    #[arg(long)]
+    pub acls: bool,
+    /// Copy client quotas.
+    #[arg(long)]
+    pub quotas: bool,
+    /// Rate limit per destination broker in bytes per second, such as 50000000 or 50MB.
+    #[arg(long, alias = "rate-limit", value_name = "BYTES", value_parser = crate::units::rate)]
+    pub throttle: Option<i64>,
+}
+
+impl Target {
+    pub fn request(&self, action: LinkAction) -> AlterLinkRequest {
+        AlterLinkRequest {
+            name: self.name.clone().into(),
+            action: action.name().into(),
+            validate_only: self.dry_run,
+            ..Default::default()
+        }
+    }
+}
+
+impl Selection {
+    pub fn request(&self, action: LinkAction) -> AlterLinkRequest {
+        let topics = self.topics.iter().map(|topic| topic.trim().to_owned().into()).collect();
+        AlterLinkRequest { topics, ..self.target.request(action) }
+    }
+}

@@ -1,0 +1,167 @@
+//! Reads and prints the state of links.
+
+use raftsman_client::Client;
+use raftsman_client::link_status::{
+    DescribedLink, Summary, is_general, is_writable, known, messages, note_text, notes, problems,
+};
+use raftsman_protocol::messages::alter_link::AlterLinkResponse;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::kafka::{Table, TableStyle};
+use raftsman_tools::output::say;
+use raftsman_types::listed;
+
+use crate::units::span;
+
+pub(super) const DRY_RUN: &str = "Nothing was changed (--dry-run).";
+const NO_LINKS: &str = "There are no links. `raftsman link create` adds one.";
+
+/// A link with only the given topics, or with all topics if none are given.
+pub(super) async fn find(client: &Client, name: &str, topics: &[String]) -> Result<DescribedLink, Failure> {
+    let unknown = || Failure::Said(format!("there is no link {name}; `raftsman link list` shows the links"));
+    let mut link = client.describe_links(Some(name)).await?.pop().ok_or_else(unknown)?;
+    link.topics.retain(|topic| topics.is_empty() || topics.iter().any(|name| topic.name == name.trim()));
+    match topics.iter().find(|name| link.topics.iter().all(|topic| topic.name != name.trim())) {
+        Some(topic) => Err(Failure::Said(format!("link {name} has no topic {topic}; --topic takes exact names"))),
+        None => Ok(link),
+    }
+}
+
+pub(super) async fn list(client: &Client) -> Result<(), Failure> {
+    let links = client.describe_links(None).await?;
+    let mut table = table(&["LINK", "STATE", "TOPICS", "LAG", "LAST-RESPONSE", "SOURCE"]);
+    for link in &links {
+        let [state, lag, age] = status(&Summary::of_link(link), &link.state);
+        table.push([
+            link.name.to_string(),
+            state,
+            link.topics.len().to_string(),
+            lag,
+            age,
+            link.bootstrap_servers.to_string(),
+        ]);
+    }
+    if links.is_empty() {
+        say!("{NO_LINKS}");
+    } else {
+        table.print();
+    }
+    Ok(())
+}
+
+pub(super) async fn run(
+    client: &Client,
+    name: Option<&str>,
+    topics: &[String],
+    shows_partitions: bool,
+) -> Result<(), Failure> {
+    let links = match name {
+        Some(name) => vec![find(client, name, topics).await?],
+        None => client.describe_links(None).await?,
+    };
+    if links.is_empty() {
+        say!("{NO_LINKS}");
+    }
+    for (index, link) in links.iter().enumerate() {
+        say!("{}{}", if index == 0 { "" } else { "\n" }, headline(link));
+        print_options(link);
+        say!("");
+        if shows_partitions || !topics.is_empty() {
+            print_partitions(link);
+        } else {
+            print_topics(link);
+        }
+        print_messages(link);
+    }
+    Ok(())
+}
+
+/// The first line of `describe`, which `health` also prints.
+pub fn headline(link: &DescribedLink) -> String {
+    let [state, lag, age] = status(&Summary::of_link(link), &link.state);
+    format!("Link: {}\tStatus: {state}\tLag: {lag}\tLast response: {age}", link.name)
+}
+
+fn print_options(link: &DescribedLink) {
+    let [topics, groups] =
+        [&*link.topic_pattern, &*link.group_pattern].map(|text| if text.is_empty() { ".*" } else { text });
+    let [schemas, acls, quotas] =
+        [!link.skips_schemas, link.copies_acls, link.copies_quotas].map(|is_on| if is_on { "yes" } else { "no" });
+    let throttle = match link.bytes_per_second {
+        0 => "none".to_owned(),
+        bytes => format!("{bytes} B/s per broker"),
+    };
+    let synced = age(known(link.last_sync_age_ms));
+    say!("Source: {}\tCluster ID: {}\tLast sync: {synced}", link.bootstrap_servers, link.source_cluster_id);
+    say!(
+        "Topics: {topics}\tGroups: {groups}\tSchemas: {schemas}\tACLs: {acls}\tQuotas: {quotas}\tThrottle: {throttle}"
+    );
+}
+
+pub(super) fn print_topics(link: &DescribedLink) {
+    let mut table = table(&["TOPIC", "PARTITIONS", "STATE", "LAG", "LAST-RESPONSE"]);
+    for topic in &link.topics {
+        let [state, lag, age] = status(&Summary::of_topic(topic), &topic.state);
+        table.push([topic.name.to_string(), topic.partitions.len().to_string(), state, lag, age]);
+    }
+    table.print();
+}
+
+fn print_partitions(link: &DescribedLink) {
+    let mut table = table(&["TOPIC", "PARTITION", "STATE", "COPIED-TO", "SOURCE-END", "LAG", "LAST-RESPONSE"]);
+    for topic in &link.topics {
+        for partition in &topic.partitions {
+            table.push([
+                topic.name.to_string(),
+                partition.index.to_string(),
+                partition.state.to_string(),
+                number(known(partition.end_offset)),
+                number(known(partition.source_end_offset)),
+                if is_writable(&partition.state) { "-".to_owned() } else { number(known(partition.lag)) },
+                age(known(partition.last_response_age_ms)),
+            ]);
+        }
+    }
+    table.print();
+}
+
+fn print_messages(link: &DescribedLink) {
+    let problems = problems(link);
+    problems.iter().for_each(|problem| say!("Error: {problem}"));
+    let others = messages(link, |_| true).into_iter().filter(|message| !problems.contains(message));
+    others.chain(notes(link, is_general)).for_each(|note| say!("Note: {note}"));
+}
+
+/// Prints the topics of a change, and its notes. Notes with the same message share a line.
+pub(super) fn print_changes(response: &AlterLinkResponse) {
+    let mut table = table(&["TOPIC", "PARTITIONS", "STATE"]);
+    for topic in &response.topics {
+        table.push([topic.name.to_string(), topic.partitions.to_string(), topic.state.to_string()]);
+    }
+    if !response.topics.is_empty() {
+        table.print();
+    }
+    let mut notes: Vec<_> = response.notes.iter().filter(|note| is_general(&note.kind)).collect();
+    notes.sort_by_key(|note| &note.message);
+    for same in notes.chunk_by(|a, b| a.message == b.message) {
+        let subjects = listed(same.iter().map(|note| &note.subject), usize::MAX);
+        say!("Note: {}", note_text(&subjects, &same[0].message));
+    }
+}
+
+/// The state, the lag and the age of the last response.
+pub(super) fn status(summary: &Summary, stored_state: &str) -> [String; 3] {
+    let lag = if summary.read_only == 0 { "-".to_owned() } else { number(summary.lag) };
+    [summary.state(stored_state).to_owned(), lag, age(summary.last_response_age_ms)]
+}
+
+pub(super) fn number(value: Option<i64>) -> String {
+    value.map_or_else(|| "unknown".to_owned(), |value| value.to_string())
+}
+
+fn age(ms: Option<i64>) -> String {
+    ms.map_or_else(|| "-".to_owned(), |ms| format!("{} ago", span(ms)))
+}
+
+pub(super) fn table(titles: &[&'static str]) -> Table {
+    Table::new(TableStyle::Blanks, &titles.iter().map(|title| (*title, 0)).collect::<Vec<_>>())
+}

@@ -1,0 +1,65 @@
+//! `raftsman link`: manages cluster links. The brokers do the work, so any command can be interrupted and repeated.
+//!
+//! Reading order: `arguments`, `create`, `describe`, then `transition` (the verbs that wait for the brokers).
+
+mod arguments;
+mod create;
+pub mod describe;
+mod transition;
+
+use std::process::ExitCode;
+
+use futures::FutureExt;
+use raftsman_client::Client;
+use raftsman_metadata::LinkAction;
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::{count, say};
+
+pub use arguments::Arguments;
+use arguments::Verb;
+
+pub fn run(Arguments { connection, verb }: &Arguments) -> Result<ExitCode, Failure> {
+    connection.bootstrap_server()?;
+    connection.run("raftsman-link", async |client| {
+        let client = &client;
+        let work = match verb {
+            Verb::Create(arguments) => create::run(client, arguments).boxed_local(),
+            Verb::List => describe::list(client).boxed_local(),
+            Verb::Describe { name, topics, partitions } => {
+                describe::run(client, name.as_deref(), topics, *partitions).boxed_local()
+            }
+            Verb::Pause(selection) => change(client, selection.request(LinkAction::Pause), "paused").boxed_local(),
+            Verb::Resume { selection, force } => {
+                let request = AlterLinkRequest { force: *force, ..selection.request(LinkAction::Resume) };
+                change(client, request, "resumed").boxed_local()
+            }
+            Verb::Promote(arguments) => transition::promote(client, arguments).boxed_local(),
+            Verb::Failover(arguments) => transition::failover(client, arguments).boxed_local(),
+            Verb::Recopy(arguments) => transition::recopy(client, arguments).boxed_local(),
+            Verb::Delete(target) => change(client, target.request(LinkAction::Delete), "deleted").boxed_local(),
+        };
+        work.await.map(|()| ExitCode::SUCCESS)
+    })
+}
+
+/// Runs a verb that takes effect immediately.
+async fn change(client: &Client, request: AlterLinkRequest, participle: &str) -> Result<(), Failure> {
+    let response = client.alter_link(&request).await?;
+    describe::print_changes(&response);
+    say!("{}", outcome(&request, &response, participle));
+    Ok(())
+}
+
+fn outcome(request: &AlterLinkRequest, response: &AlterLinkResponse, participle: &str) -> String {
+    let subject = match request.topics.len() {
+        0 => format!("Link {}", request.name),
+        topics => format!("{} of link {}", count(topics, "topic"), request.name),
+    };
+    match (response.is_changed, request.validate_only) {
+        (true, false) => format!("{subject} {participle}."),
+        (true, true) => format!("{subject} would be {participle}. {}", describe::DRY_RUN),
+        (false, _) if request.action == LinkAction::Delete.name() => format!("{subject} does not exist."),
+        (false, _) => format!("{subject}: nothing to change."),
+    }
+}

@@ -1,0 +1,195 @@
+//! `promote`, `failover` and `recopy`, which start an operation and then wait for the brokers to finish it.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use raftsman_client::link_status::{DescribedLink, Summary, is_writable, known, messages, notes, problems};
+use raftsman_client::{Client, ClientError};
+use raftsman_metadata::LinkAction;
+use raftsman_tools::failure::Failure;
+use raftsman_tools::output::{count, say};
+use raftsman_types::listed;
+
+use super::arguments::{Selection, Transition};
+use super::describe::{DRY_RUN, find, headline, number, print_topics, status, table};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The time between progress reports if they differ, and if they are the same.
+const REPORT_INTERVAL: Duration = Duration::from_secs(2);
+const REPEAT_INTERVAL: Duration = Duration::from_secs(15);
+/// How long a broker with older metadata may still report the state from before the operation.
+const METADATA_DELAY: Duration = Duration::from_secs(10);
+const REASONS_SHOWN: usize = 5;
+
+pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Failure> {
+    let link = start(client, &arguments.selection, LinkAction::Promote).await?;
+    for note in notes(&link, |kind| kind != "waiting") {
+        say!("Warning from the last sync: {note}");
+    }
+    if arguments.selection.target.dry_run {
+        print_topics(&link);
+        problems(&link).iter().for_each(|problem| say!("Error: {problem}"));
+        for (producer, partitions) in transactions(&link, |state| !is_writable(state)) {
+            say!("Note: producer {producer} has an open transaction in {}", listed(partitions, 10));
+        }
+        say!("These topics would become writable once everything is copied. {DRY_RUN}");
+        return Ok(());
+    }
+    if Summary::of_link(&link).read_only > 0 {
+        say!("The promotion continues if you interrupt this command. `raftsman link resume` cancels it.");
+    }
+    let link = wait(client, arguments, is_writable).await?;
+    print_losses(&link, |state| state == "failed-over", "was aborted");
+    print_writable(&link);
+    Ok(())
+}
+
+pub async fn failover(client: &Client, arguments: &Transition) -> Result<(), Failure> {
+    let link = start(client, &arguments.selection, LinkAction::Failover).await?;
+    if arguments.selection.target.dry_run {
+        say!("{}", headline(&link));
+        print_losses(&link, |state| !is_writable(state), "would be aborted");
+        say!("{DRY_RUN}");
+    } else {
+        let link = wait(client, arguments, is_writable).await?;
+        print_losses(&link, |state| state == "failed-over", "was aborted");
+        print_writable(&link);
+    }
+    Ok(())
+}
+
+pub async fn recopy(client: &Client, arguments: &Transition) -> Result<(), Failure> {
+    let link = start(client, &arguments.selection, LinkAction::Recopy).await?;
+    if arguments.selection.target.dry_run {
+        print_topics(&link);
+        say!("These topics would be deleted here and copied again. {DRY_RUN}");
+    } else {
+        print_topics(
+            &wait(client, arguments, |state| matches!(state, "following" | "paused" | "promoting" | "promoted"))
+                .await?,
+        );
+        say!("The new copy has started. `raftsman topics deleted` shows how long the old copy can be recovered.");
+    }
+    Ok(())
+}
+
+/// Starts the operation, and returns the link as it was before.
+async fn start(client: &Client, selection: &Selection, action: LinkAction) -> Result<DescribedLink, Failure> {
+    let link = find(client, &selection.target.name, &selection.topics).await?;
+    client.alter_link(&selection.request(action)).await?;
+    Ok(link)
+}
+
+/// Reports progress until all selected topics are in a final state.
+async fn wait(client: &Client, arguments: &Transition, is_final: fn(&str) -> bool) -> Result<DescribedLink, Failure> {
+    let Selection { target, topics } = &arguments.selection;
+    let started = Instant::now();
+    let mut last_running = started;
+    let mut last_report = (String::new(), started);
+    loop {
+        let report = match find(client, &target.name, topics).await {
+            Ok(link) => {
+                let mut pending: Vec<&str> = link.topics.iter().map(|topic| &*topic.state).collect();
+                pending.extend(topics.is_empty().then_some(&*link.state));
+                pending.retain(|state| !is_final(state));
+                if pending.is_empty() {
+                    return Ok(link);
+                }
+                if pending.iter().all(|state| matches!(*state, "promoting" | "failing-over" | "recopying")) {
+                    last_running = Instant::now();
+                } else if last_running.elapsed() > METADATA_DELAY {
+                    print_topics(&link);
+                    let cause = problems(&link).into_iter().next().unwrap_or_else(|| "it was cancelled".to_owned());
+                    return Err(Failure::Said(format!("the operation on link {} has stopped: {cause}", link.name)));
+                }
+                progress(&link, is_final)
+            }
+            Err(Failure::Client(error)) if error.is_retriable() || matches!(error, ClientError::TimedOut { .. }) => {
+                last_running = Instant::now();
+                format!("Waiting for the cluster: {error}")
+            }
+            Err(failure) => return Err(failure),
+        };
+        if started.elapsed() >= Duration::from_millis(arguments.timeout_ms) {
+            return Err(Failure::Said(format!(
+                "{report}\nnot finished after {} ms. The cluster continues the operation; repeat the command to wait for it",
+                arguments.timeout_ms
+            )));
+        }
+        let interval = if report == last_report.0 { REPEAT_INTERVAL } else { REPORT_INTERVAL };
+        if last_report.0.is_empty() || last_report.1.elapsed() >= interval {
+            say!("{report}");
+            last_report = (report, Instant::now());
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn progress(link: &DescribedLink, is_final: fn(&str) -> bool) -> String {
+    let summary = Summary::of_link(link);
+    let [_, lag, age] = status(&summary, &link.state);
+    let done = link.topics.iter().filter(|topic| is_final(&topic.state)).count();
+    let mut lines =
+        vec![format!("{done} of {} done\tLag: {lag}\tLast response: {age}", count(link.topics.len(), "topic"))];
+    let waits = notes(link, |kind| matches!(kind, "waiting" | "group" | "unreachable" | "permission" | "topic"));
+    lines.extend(messages(link, |_| true).into_iter().chain(waits).take(REASONS_SHOWN));
+    if summary.is_unavailable && summary.lag.is_none() && link.topics.iter().any(|topic| topic.state == "promoting") {
+        lines.extend(link.sync_error.as_ref().map(ToString::to_string));
+        lines.push("If the source is lost, use `raftsman link failover`.".to_owned());
+    }
+    lines.join("\n  ")
+}
+
+fn print_writable(link: &DescribedLink) {
+    for note in notes(link, |kind| matches!(kind, "name-taken" | "permission" | "topic")) {
+        say!("Warning: not copied: {note}");
+    }
+    say!(
+        "{} of link {} can now be written. Restart the clients with this cluster's address.",
+        count(link.topics.len(), "topic"),
+        link.name
+    );
+}
+
+/// Prints what a failover leaves behind in the topics whose state is selected.
+fn print_losses(link: &DescribedLink, is_selected: fn(&str) -> bool, aborted: &str) {
+    let topics: Vec<_> = link.topics.iter().filter(|topic| is_selected(&topic.state)).collect();
+    if topics.is_empty() {
+        return;
+    }
+    let mut table = table(&["TOPIC", "PARTITION", "COPIED-TO", "SOURCE-END", "MISSING-AT-LEAST"]);
+    for topic in topics {
+        for partition in &topic.partitions {
+            let (end, source_end) = (known(partition.end_offset), known(partition.source_end_offset));
+            let missing = end.zip(source_end).map(|(end, source_end)| (source_end - end).max(0));
+            table.push([
+                topic.name.to_string(),
+                partition.index.to_string(),
+                number(end),
+                number(source_end),
+                number(missing),
+            ]);
+        }
+    }
+    table.print();
+    say!("Records and offset commits from after the source's last response may also be missing.");
+    for (producer, partitions) in transactions(link, is_selected) {
+        let partitions = partitions.join(", ");
+        say!(
+            "The transaction of producer {producer} {aborted} in {partitions}. It may be committed in other partitions."
+        );
+    }
+}
+
+/// The partitions of each producer's open transaction, or of its aborted transaction after a failover.
+fn transactions(link: &DescribedLink, is_selected: fn(&str) -> bool) -> BTreeMap<i64, Vec<String>> {
+    let mut found: BTreeMap<i64, Vec<String>> = BTreeMap::new();
+    for topic in link.topics.iter().filter(|topic| is_selected(&topic.state)) {
+        for partition in &topic.partitions {
+            for producer in &partition.open_transactions {
+                found.entry(*producer).or_default().push(format!("{}-{}", topic.name, partition.index));
+            }
+        }
+    }
+    found
+}
