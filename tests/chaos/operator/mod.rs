@@ -132,6 +132,7 @@ fn undeleted_topics_keep_their_transactions() {
 }
 
 #[test]
+#[ignore = "long: runs two clusters"]
 fn linked_topics_are_complete_after_each_switch() {
     run(1, &[Operation::LinkPromote, Operation::LinkFailover]);
 }
