@@ -4,7 +4,7 @@ use std::process::Command;
 
 use raftsman_testkit::{PATIENCE, execute};
 
-use super::rig::{COMPACTED, assert_has, start};
+use super::rig::{COMPACTED, End, assert_has, start};
 
 #[test]
 fn deleted_recreated_and_expired_sources_stop_only_their_topics() {
@@ -78,4 +78,41 @@ fn a_source_that_returns_from_an_old_disk_image_is_detected() {
     new.wait_for_row("shorter 0 source-truncated 3");
     new.wait_for_row("rewritten 0 diverged 3");
     assert_eq!([new.read("shorter"), new.read("rewritten")], ["0:a 1:b 2:c"; 2]);
+}
+
+#[test]
+fn a_forced_resume_skips_expired_records_until_the_next_resume() {
+    let ((_source, old), (_destination, new)) = (start(&[]), start(&[]));
+    old.transact(1, "open", End::LeaveOpen).unwrap();
+    new.follow(&old, "");
+    new.wait_for_row("orders 0 following 1");
+    new.run("link pause east");
+    old.transact(1, "kept", End::Commit).unwrap();
+    old.delete_records("orders", 2);
+    new.run("link resume east");
+    assert_has(&new.wait_for_row("orders 0 source-expired 1"), &["resume --force"]);
+    new.run("link resume east --topic orders --force");
+    new.wait_for_row("orders 0 following 4 4 0");
+    assert_eq!(new.read("orders"), "2:kept");
+
+    new.run("link pause east");
+    old.write("orders", "a b");
+    old.delete_records("orders", 5);
+    new.run("link resume east");
+    new.wait_for_row("orders 0 source-expired 4");
+    assert_eq!(new.read("orders"), "2:kept");
+}
+
+#[test]
+fn a_link_reconnects_without_its_bootstrap_server() {
+    let ((mut source, old), (_destination, new)) = (start(&[]), start(&[]));
+    old.write("orders", "a");
+    let bootstrap = source.add_broker();
+    bootstrap.start();
+    new.wait_for_output(&format!("link create east --from {}", bootstrap.client_address), "Link east mirrors");
+    new.wait_for_row("orders 0 following 1");
+    source.kill_all_at_once();
+    new.wait_for_output("link describe", "cannot copy topic settings");
+    source.node(1).start();
+    new.wait_for_output("link list", "following 1 0");
 }

@@ -2,6 +2,7 @@
 
 mod failures;
 mod kills;
+mod omissions;
 pub mod rig;
 mod security;
 mod switching;

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkProperty};
 use raftsman_testkit::{Access, ClusterOptions, Identity, PATIENCE, ProcessCluster, Protection, wait_until};
 
 use super::rig::{GROUP, SETTINGS, Side, assert_has, start};
@@ -102,4 +103,25 @@ fn acls_follow_over_mtls_and_managing_a_link_needs_permissions() {
     assert_denied("link failover east", "Alter");
     destination.allow(Protection::USER, &["--topic", "orders", "--operation", "Alter"]);
     user.promote("");
+}
+
+#[test]
+fn a_link_does_not_use_the_login_in_the_brokers_jaas_file() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &SETTINGS));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let module = "org.apache.kafka.common.security.plain.PlainLoginModule";
+    std::fs::write(&file, format!("KafkaClient {{ {module} required username=admin password=secret; }};")).unwrap();
+    let option = format!("-Djava.security.auth.login.config={}", file.path().display());
+    cluster.node(1).set_environment("KAFKA_OPTS", &option);
+    cluster.start_nodes();
+    let properties = [("security.protocol", "SASL_PLAINTEXT"), ("sasl.mechanism", "PLAIN")];
+    let request = AlterLinkRequest {
+        name: "east".into(),
+        action: "create".into(),
+        bootstrap_servers: cluster.bootstrap_servers().into(),
+        properties: properties.map(|(key, value)| LinkProperty { key: key.into(), value: value.into() }).into(),
+        ..Default::default()
+    };
+    let error = Side(cluster.access()).call(async |client| client.alter_link(&request).await).unwrap_err();
+    assert_has(&error.to_string(), &["reads no JAAS file"]);
 }

@@ -13,9 +13,9 @@ use raftsman_types::TopicId;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::offsets::OffsetCopier;
-use crate::rules::note;
 use crate::rules::progress::{advanced, are_ready, link_coordinator, local_step, unchanged};
 use crate::rules::topics::{SCHEMAS_TOPIC, is_aligned, tombstone_retention_ms};
+use crate::rules::{is_omission, note};
 use crate::running::RunningLink;
 use crate::source::{Source, Survey};
 use crate::status::{add_reports, describe_link, reports_of};
@@ -25,6 +25,9 @@ const BUSY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The shortest time between rounds. It also lets the leaders apply a new state.
 const ROUND_BACKOFF: Duration = Duration::from_millis(50);
+
+/// Rounds may be incomplete for this long, plus two sync intervals, before that is an error.
+const OMISSION_GRACE: Duration = Duration::from_secs(5);
 
 /// Keeps a request within the controller's size limit. Later rounds send the other topics.
 pub(crate) const TOPICS_PER_SYNC: usize = 5_000;
@@ -55,6 +58,12 @@ impl<'a> Round<'a> {
     /// Whether a topic without failures is in such a state.
     fn has(&self, state: fn(LinkState) -> bool) -> bool {
         self.mirrors.iter().any(|(_, it)| state(it.state) && it.failures.is_empty())
+    }
+
+    /// Whether the link has made the topic writable.
+    fn has_released(&self, topic: &str) -> bool {
+        let mirror = self.image.topic_ids.get(topic).and_then(|id| self.image.mirrors.get(id));
+        mirror.is_some_and(|it| it.link_id == self.link.id && it.state.is_writable())
     }
 
     async fn status(&self) -> DescribedLink {
@@ -144,20 +153,37 @@ pub(crate) async fn synchronize(running: Arc<RunningLink>) {
     }
 }
 
-fn record(running: &RunningLink, outcome: Result<Vec<LinkNote>, String>) {
+fn record(running: &RunningLink, outcome: Result<Synced, String>) {
     let mut status = running.sync.lock();
     let status = status.get_or_insert_default();
-    match (&outcome, &status.error) {
-        (Ok(_), Some(_)) => tracing::info!(link = %running.name, "the link copies topics and group offsets again"),
-        (Err(error), None) => {
-            tracing::warn!(link = %running.name, "the link cannot copy topics and group offsets: {error}")
+    let error = match outcome {
+        Ok(Synced { notes, omitted }) => {
+            status.notes = notes;
+            if omitted.is_none() {
+                status.synced_at = Some(Instant::now());
+            }
+            let grace = OMISSION_GRACE + 2 * running.host.sync_interval;
+            let lasting = omitted.filter(|_| status.synced_at.is_some_and(|at| at.elapsed() > grace));
+            // Only the notes name topics, because they are filtered by the reader's permissions.
+            lasting.map(|what| format!("some {what} are left out; see the notes of `raftsman link describe`"))
+        }
+        Err(error) => Some(error),
+    };
+    match (&error, &status.error) {
+        (None, Some(_)) => tracing::info!(link = %running.name, "the link copies topics and group offsets again"),
+        (Some(error), None) => {
+            tracing::warn!(link = %running.name, "the link cannot copy topics and group offsets: {error}");
         }
         _ => {}
     }
-    match outcome {
-        Ok(notes) => (status.synced_at, status.error, status.notes) = (Some(Instant::now()), None, notes),
-        Err(error) => status.error = Some(error),
-    }
+    status.error = error;
+}
+
+/// The result of a round in which the source responded.
+struct Synced {
+    notes: Vec<LinkNote>,
+    /// What the round should have copied, but could not.
+    omitted: Option<&'static str>,
 }
 
 #[derive(Default)]
@@ -172,14 +198,28 @@ struct Synchronizer {
 impl Synchronizer {
     /// The order matters for a promotion: the leaders have stopped before the source's partition
     /// counts and group offsets are read, and the source has not grown afterwards.
-    async fn run(&mut self, round: &Round<'_>) -> Result<Vec<LinkNote>, String> {
+    async fn run(&mut self, round: &Round<'_>) -> Result<Synced, String> {
         let source = Source::of(round.running, self.source.take()).await?;
         let (mut status, mut notes) = (round.status().await, Vec::new());
         let names: Vec<_> = round.mirrors.iter().map(|(topic, _)| Str::copy_from(&topic.name)).collect();
         let survey = source.survey(&names, &mut notes).await?;
+        // The link no longer needs access to the source of a writable topic.
+        notes.retain(|it| !round.has_released(&it.subject));
         let mut sync = self.changes(round, &survey, &status, &mut notes);
         source.add_access(&round.link.settings, &mut sync, &mut notes).await?;
         notes.extend(round.send(sync).await?);
+        let has_omissions = notes.iter().any(is_omission);
+        if round.link.state == LinkState::Promoting && round.mirrors.is_empty() {
+            if has_omissions {
+                let message = "Not everything that the link selects is copied. Fix the cause, or finish without \
+                               the rest with `raftsman link failover`.";
+                notes.push(note(NoteKind::Waiting, "", message));
+            } else {
+                // The command reads the notes as soon as the link is promoted.
+                round.running.sync.lock().get_or_insert_default().notes.clone_from(&notes);
+                round.send(LinkSync { is_complete: true, ..Default::default() }).await?;
+            }
+        }
 
         // The offsets of a recreated topic do not belong to the copy.
         status.topics.retain(|it| {
@@ -190,10 +230,12 @@ impl Synchronizer {
         });
         let is_sealing = round.has(|state| state == LinkState::Sealing);
         let groups = source.groups(is_sealing, &mut notes).await?;
-        let has_all_groups =
-            !survey.has_offline_groups && notes.iter().all(|it| it.kind != NoteKind::Unreachable.name());
+        if survey.has_offline_groups {
+            notes.push(note(NoteKind::Unreachable, "__consumer_offsets", "A source partition has no leader."));
+        }
+        let has_all_groups = notes.iter().all(|it| it.kind != NoteKind::Unreachable.name());
         let has_offsets = self.offsets.copy(&round.running.host, round.image, &status, groups, &mut notes).await;
-        if is_sealing && has_all_groups && has_offsets {
+        if is_sealing && has_all_groups && has_offsets && !self.offsets.has_lost_group {
             let updates = promotions(round, &survey, [&status, &round.status().await], &mut notes);
             round.send(LinkSync { updates, ..Default::default() }).await?;
         } else if is_sealing {
@@ -202,7 +244,8 @@ impl Synchronizer {
             notes.push(note(NoteKind::Waiting, "", message));
         }
         (self.source, self.topic_ids) = (Some(source), survey.topic_ids);
-        Ok(notes)
+        let groups = (!has_all_groups || !has_offsets).then_some("group offsets");
+        Ok(Synced { notes, omitted: has_omissions.then_some("topics, settings or ACLs").or(groups) })
     }
 
     /// How the source's topics differ from the metadata.
@@ -237,7 +280,6 @@ impl Synchronizer {
             sync.topics.extend(new.into_iter().chain(taken));
         }
         sync.topics.truncate(TOPICS_PER_SYNC);
-        sync.is_complete = round.link.state == LinkState::Promoting && round.mirrors.is_empty() && !survey.is_partial;
         sync
     }
 }

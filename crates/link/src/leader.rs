@@ -58,6 +58,7 @@ fn apply(link: &RunningLink, image: &MetadataImage) -> Vec<TopicIdPartition> {
                 failure: mirror.failure(*index),
                 is_compacted: is_compacted(image, &topic.name),
                 tombstone_retention_ms: tombstone_retention_ms(image, &topic.name, mirror),
+                accepts_gaps: mirror.accepts_gaps,
                 complete_at: mirror.complete_at,
             };
             let mut led = before.remove(&at).unwrap_or_else(|| {

@@ -24,6 +24,8 @@ pub(crate) struct OffsetCopier {
     /// Every group of the last round, with the offsets that were last committed for it, and when. The
     /// offsets include mirror epochs, so a promotion commits them again.
     committed: BTreeMap<Str, Option<(Vec<LinkedOffset>, Instant)>>,
+    /// Whether a group vanished in the last round. It may be moving between two source brokers.
+    pub has_lost_group: bool,
 }
 
 impl OffsetCopier {
@@ -64,8 +66,8 @@ impl OffsetCopier {
                 is_complete &= self.commit(host, broker, groups, notes).await;
             }
         }
-        // A group that has vanished may be moving between two source brokers.
-        is_complete && earlier.is_empty()
+        self.has_lost_group = !earlier.is_empty();
+        is_complete
     }
 
     async fn commit(
@@ -91,6 +93,10 @@ impl OffsetCopier {
                 }
                 Ok(ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup) => {
                     "the group has members in this cluster".to_owned()
+                }
+                Ok(ErrorCode::GroupSubscribedToTopic) => {
+                    is_complete = false;
+                    "the group has members in this cluster, and is behind the source. Stop these members".to_owned()
                 }
                 failed => {
                     is_complete = false;

@@ -65,6 +65,8 @@ pub(crate) struct RunningLink {
     pub link: Arc<Link>,
     /// The partitions that this broker leads. Never lock a replica while holding this lock.
     pub partitions: Mutex<BTreeMap<TopicIdPartition, LedPartition>>,
+    /// The addresses in the source's last metadata. They are tried after the bootstrap servers.
+    pub source_addresses: Arc<Mutex<Vec<String>>>,
     /// Notified when the source's leaders should be looked up.
     pub needs_lookup: Notify,
     /// `None` unless this broker is the link coordinator.
@@ -96,6 +98,7 @@ impl RunningLink {
             name,
             link,
             partitions: Mutex::default(),
+            source_addresses: Arc::default(),
             needs_lookup: Notify::new(),
             sync: Mutex::default(),
             copied_bytes: Counter::default(),

@@ -130,7 +130,11 @@ impl CopyFailure {
             Self::SourceDeleted => return format!("The topic was deleted in the source cluster. {keep}"),
             Self::SourceTruncated => "The source has lost records that were already copied.",
             Self::Diverged => "The source and this copy have different records at the same offsets.",
-            Self::SourceExpired => "The source deleted records before they were copied.",
+            Self::SourceExpired => &format!(
+                "The source deleted records before they were copied. To delete the older records here too, and continue \
+                 at the source's log start, run {}.",
+                command("resume --force")
+            ),
             Self::SourceRecreated => "The topic was deleted and created again in the source cluster.",
             Self::TombstonesMissed => &format!(
                 "The copy was behind for longer than delete.retention.ms, so compaction in the source cluster may have \

@@ -122,7 +122,7 @@ fn link_level(link: &Link) -> i16 {
 fn mirror_level(mirror: &Mirror) -> i16 {
     let Mirror {
         link: _, link_id: _, source_topic_id: _, state: _, epoch: _, failures: _, complete_at: _,
-        ignores_tombstones: _, ends,
+        accepts_gaps: _, ends,
     } = mirror;
     ends.first().map_or(3, |MirrorEnd { offset: _, source_offset: _, aborted_producers: _ }| 3)
 }

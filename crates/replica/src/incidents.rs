@@ -111,7 +111,7 @@ impl Incident {
             ),
             Incident::LeaderEpochBehindLog => format!(
                 "asking the controller for higher leader epochs of {partitions}: the logs are newer than the metadata, as \
-                 after a restored backup"
+                 after a restored backup. This is normal when a mirror topic moves to its source's log start"
             ),
             Incident::LeaderEpochFarBehindLog => format!(
                 "this broker neither leads nor follows {partitions} and waits for a new leader epoch: that of the \

@@ -242,6 +242,6 @@ fn a_forced_resume_affects_only_named_or_failed_topics() {
     let world = &mut linked();
     for topics in [&[][..], &["orders"]] {
         send(world, AlterLinkRequest { force: true, ..request("resume", topics) });
-        assert_eq!(mirror(world).ignores_tombstones, !topics.is_empty());
+        assert_eq!(mirror(world).accepts_gaps, !topics.is_empty());
     }
 }

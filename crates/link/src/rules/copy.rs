@@ -40,6 +40,7 @@ pub struct CopyView {
     pub leader_epoch: LeaderEpoch,
     pub failure: Option<CopyFailure>,
     pub is_compacted: bool,
+    pub accepts_gaps: bool,
     /// `delete.retention.ms`, unless tombstones are not checked.
     pub tombstone_retention_ms: Option<i64>,
     pub complete_at: WallTime,
@@ -79,7 +80,7 @@ pub enum CopyEvent {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
     Unchecked,
-    /// The local log is empty, and ends before the source's log start.
+    /// The local log ends before the source's log start. It is empty, unless gaps are accepted.
     Beginning,
     Comparing(BatchHeader),
     Copying,
@@ -232,7 +233,9 @@ impl PartitionCopy {
                 (self.source_start, self.source_end) = (start, end);
                 self.phase = match last {
                     _ if end < log.end => Phase::Failed(CopyFailure::SourceTruncated),
-                    _ if start > log.end && log.start < log.end => Phase::Failed(CopyFailure::SourceExpired),
+                    _ if start > log.end && log.start < log.end && !self.view.accepts_gaps => {
+                        Phase::Failed(CopyFailure::SourceExpired)
+                    }
                     _ if start > log.end => Phase::Beginning,
                     Some(last) if start < log.end => Phase::Comparing(last),
                     _ => Phase::Copying,
@@ -264,7 +267,12 @@ impl PartitionCopy {
                 // The source's log can start inside a batch, but only whole batches are stored.
                 let offset = first.map_or(self.source_start, |first| first.base_offset().min(self.source_start));
                 if offset > log.end {
-                    return Ok(Vec::from_iter(self.view.state.copies().then_some(MirrorChange::BeginAt(offset))));
+                    let change = match (log.start == log.end, self.view.accepts_gaps) {
+                        (true, _) => MirrorChange::BeginAt(offset),
+                        (false, true) => MirrorChange::AdvanceStart(log.end),
+                        (false, false) => return Err(CopyFailure::SourceExpired),
+                    };
+                    return Ok(Vec::from_iter(self.view.state.copies().then_some(change)));
                 }
             }
             (Phase::Comparing(ours), Some(theirs)) if !agree(&ours, theirs.header(), self.view.is_compacted) => {

@@ -38,6 +38,7 @@ impl Rig {
             leader_epoch,
             failure: None,
             is_compacted: true,
+            accepts_gaps: false,
             tombstone_retention_ms: Some(60_000),
             complete_at: WallTime(0),
         };

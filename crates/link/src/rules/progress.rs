@@ -119,7 +119,7 @@ mod tests {
                 epoch: 1,
                 failures: [].into(),
                 complete_at: WallTime(0),
-                ignores_tombstones: false,
+                accepts_gaps: false,
                 ends: vec![MirrorEnd { offset: 5, source_offset: -1, aborted_producers: Vec::new() }],
             };
             let update = local_step(TopicId::ZERO, &mirror, None, &[ready.clone(), second.clone()]);

@@ -109,7 +109,7 @@ pub fn is_compacted(image: &MetadataImage, name: &str) -> bool {
 pub fn tombstone_retention_ms(image: &MetadataImage, name: &str, mirror: &Mirror) -> Option<i64> {
     let retention =
         image.topic_setting(name, topic::DELETE_RETENTION_MS).or(topic::DELETE_RETENTION_MS.default_value());
-    retention.filter(|_| is_compacted(image, name) && !mirror.ignores_tombstones)
+    retention.filter(|_| is_compacted(image, name) && !mirror.accepts_gaps)
 }
 
 #[cfg(test)]

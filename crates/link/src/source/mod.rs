@@ -8,7 +8,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use raftsman_client::{Client, ClientError};
+use raftsman_config::join_host_port;
 use raftsman_metadata::LinkSettings;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
@@ -29,6 +31,7 @@ pub(crate) struct Source {
     selection: Selection,
     /// `None` while a link is being created.
     cluster_id: Option<Arc<str>>,
+    addresses: Arc<Mutex<Vec<String>>>,
 }
 
 pub(crate) fn source_error(code: i16) -> String {
@@ -50,7 +53,7 @@ impl Source {
         let (selection, name, properties) = (Selection::of(settings)?, name.to_owned(), settings.properties.clone());
         let options = blocking(move || properties::client_options(&name, &properties, config_dir.as_deref())).await?;
         let client = Client::connect(&settings.bootstrap_servers, options).await.map_err(failed)?;
-        Ok(Source { client, selection, cluster_id: None })
+        Ok(Source { client, selection, cluster_id: None, addresses: Arc::default() })
     }
 
     /// The `kept` client, or a new one.
@@ -58,8 +61,13 @@ impl Source {
         if let Some(kept) = kept {
             return Ok(kept);
         }
-        let source = Source::connect(&link.name, &link.link.settings, link.host.config_dir.clone()).await?;
-        Ok(Source { cluster_id: Some(link.link.source_cluster_id.clone()), ..source })
+        let (mut settings, addresses) = (link.link.settings.clone(), link.source_addresses.clone());
+        let mut servers = addresses.lock().clone();
+        servers.retain(|address| settings.bootstrap_servers.split(',').all(|given| given != address));
+        servers.insert(0, settings.bootstrap_servers);
+        settings.bootstrap_servers = servers.join(",");
+        let source = Source::connect(&link.name, &settings, link.host.config_dir.clone()).await?;
+        Ok(Source { cluster_id: Some(link.link.source_cluster_id.clone()), addresses, ..source })
     }
 
     /// The named topics, or all topics.
@@ -81,7 +89,11 @@ impl Source {
                 "{address} belongs to cluster {found}, but the link follows cluster {expected}: run `raftsman link \
                  create` with the right address, or fail over"
             )),
-            _ => Ok(response),
+            _ => {
+                *self.addresses.lock() =
+                    response.brokers.iter().map(|it| join_host_port(&it.host, it.port as u16)).collect();
+                Ok(response)
+            }
         }
     }
 }

@@ -26,11 +26,13 @@ pub(super) fn client_options(
     properties: &SourceProperties,
     config_dir: Option<&Path>,
 ) -> Result<ClientOptions, String> {
-    let property = |key: &str| properties.0.get(key).cloned();
+    let login = login_module(properties)?;
+    let property = |key: &str| {
+        if key == node::SASL_JAAS_CONFIG.name() { Some(login.to_owned()) } else { properties.0.get(key).cloned() }
+    };
     // The options of a login module can name the stores for an OAuth provider.
-    let login = property(node::SASL_JAAS_CONFIG.name()).filter(|text| !text.is_empty());
-    let modules = login.map(|text| jaas::parse(&text)).transpose().map_err(|why| format!("sasl.jaas.config: {why}"))?;
-    for (key, value) in properties.0.iter().chain(modules.iter().flatten().flat_map(|module| &module.options)) {
+    let modules = jaas::parse(login).map_err(|why| format!("sasl.jaas.config: {why}"))?;
+    for (key, value) in properties.0.iter().chain(modules.iter().flat_map(|module| &module.options)) {
         check_file(key, value, config_dir)?;
     }
     let millis = |key: &str, default: u32| match property(key).map_or(Ok(default), |text| text.trim().parse()) {
@@ -44,6 +46,18 @@ pub(super) fn client_options(
         request_timeout: millis(REQUEST_TIMEOUT, 30_000)?,
         ..ClientOptions::default()
     })
+}
+
+/// Without a login module of its own, the link would send the credentials in the broker's JAAS file.
+fn login_module(properties: &SourceProperties) -> Result<&str, String> {
+    let text = |key: &str| properties.0.get(key).map_or("", |value| value.trim());
+    let needs_password = text("security.protocol").to_ascii_uppercase().starts_with("SASL")
+        && !text("sasl.mechanism").eq_ignore_ascii_case("OAUTHBEARER");
+    match text(node::SASL_JAAS_CONFIG.name()) {
+        "" if needs_password => Err("a link reads no JAAS file: set sasl.jaas.config in --source-config".to_owned()),
+        "" => Ok("org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;"),
+        module => Ok(module),
+    }
 }
 
 /// Otherwise a link could send any file of the broker as a token, or authenticate with the broker's key.

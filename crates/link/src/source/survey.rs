@@ -24,8 +24,6 @@ pub(crate) struct Survey {
     pub topics: BTreeMap<Str, SourceTopic>,
     /// The IDs of the source's topics, or `None` for a mirrored topic that the source says does not exist.
     pub topic_ids: BTreeMap<Str, Option<TopicId>>,
-    /// Whether a temporary error may have hidden a topic.
-    pub is_partial: bool,
     /// Whether some groups are known to have no coordinator.
     pub has_offline_groups: bool,
 }
@@ -34,7 +32,6 @@ impl Survey {
     fn skip(&mut self, name: &str, code: i16, notes: &mut Vec<LinkNote>) {
         let is_denied = code == ErrorCode::TopicAuthorizationFailed.code();
         self.topics.remove(name);
-        self.is_partial |= !is_denied;
         notes.push(note(if is_denied { NoteKind::Permission } else { NoteKind::Topic }, name, &source_error(code)));
     }
 }
@@ -117,6 +114,7 @@ impl Source {
             ));
             Ok::<(), String>(())
         };
+        let mut lacks_authorizer = false;
         if settings.copies_acls {
             let any = AclFilter::ANY;
             let filter = DeleteAclsFilter {
@@ -139,6 +137,7 @@ impl Source {
             };
             match self.client.describe_acls(filter).await {
                 Ok(acls) => sync.acls = Some(acls.into_iter().map(acl).collect()),
+                Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => lacks_authorizer = true,
                 Err(error) => skip(NoteKind::Acl, "Describe", error)?,
             }
         }
@@ -161,6 +160,9 @@ impl Source {
                 }));
             }
         }
+        notes.extend(
+            lacks_authorizer.then(|| note(NoteKind::Acl, "--acls", "The source has no authorizer, so it has no ACLs.")),
+        );
         Ok(())
     }
 

@@ -61,7 +61,8 @@ pub struct Mirror {
     pub failures: BTreeMap<i32, CopyFailure>,
     /// The copy has every tombstone that the source's compaction had processed by this time.
     pub complete_at: WallTime,
-    pub ignores_tombstones: bool,
+    /// Whether copying continues if the source removes records or tombstones before they are copied.
+    pub accepts_gaps: bool,
     /// Where copying ended in each partition. While `Adopting`, where each partition has to end.
     pub ends: Vec<MirrorEnd>,
 }

@@ -16,7 +16,7 @@ fn set_state(cluster: &Cluster, state: LinkState) {
         epoch: 1,
         failures: [].into(),
         complete_at: WallTime(0),
-        ignores_tombstones: false,
+        accepts_gaps: false,
         ends: Vec::new(),
     };
     cluster.controller.change(|image| drop(image.mirrors.insert(AT.topic_id, Arc::new(mirror))));

@@ -76,7 +76,7 @@ pub(super) fn mirror_to_pb(topic_id: TopicId, mirror: &Mirror) -> Kind {
         epoch: mirror.epoch,
         failures: mirror.failures.iter().map(failure).collect(),
         complete_ms: mirror.complete_at.0,
-        ignores_tombstones: mirror.ignores_tombstones,
+        accepts_gaps: mirror.accepts_gaps,
         ends: mirror.ends.iter().cloned().map(end).collect(),
     })
 }
@@ -95,7 +95,7 @@ pub(super) fn mirror_from_pb(record: &pb::SetMirror) -> Result<MetadataRecord, C
         epoch: record.epoch,
         failures: std::collections::BTreeMap::new(),
         complete_at: WallTime(record.complete_ms),
-        ignores_tombstones: record.ignores_tombstones,
+        accepts_gaps: record.accepts_gaps,
         ends: record.ends.iter().cloned().map(end).collect(),
     };
     for failed in &record.failures {

@@ -533,7 +533,7 @@ pub struct SetMirror {
     #[prost(int64, tag = "8")]
     pub complete_ms: i64,
     #[prost(bool, tag = "9")]
-    pub ignores_tombstones: bool,
+    pub accepts_gaps: bool,
     #[prost(message, repeated, tag = "10")]
     pub ends: ::prost::alloc::vec::Vec<MirrorEnd>,
 }

@@ -1,6 +1,8 @@
 //! CommitLinkOffsets: stores the source cluster's offsets for groups that this broker coordinates.
 //! The mirror epochs keep a late request from overwriting the offsets of a promoted topic.
 
+use std::collections::BTreeMap;
+
 use futures::future::join_all;
 use raftsman_link::link_coordinator;
 use raftsman_metadata::{Operation, ResourceType};
@@ -15,15 +17,17 @@ use raftsman_protocol::messages::commit_link_offsets::{
 use raftsman_protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
+use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use raftsman_types::{BrokerId, Caller, ErrorCode, TopicId};
 
 use crate::api::authorize::refusable;
-use crate::api::groups::offset_commit;
+use crate::api::groups::{offset_commit, offset_fetch};
 use crate::api::share::alter_share_group_offsets;
 use crate::api::{CloseReason, Context, internal_topics};
 use crate::quotas::CallerQuotas;
 
-/// The version that names topics by ID.
+/// The versions that name topics by ID.
+const OFFSET_FETCH_VERSION: i16 = 10;
 const OFFSET_COMMIT_VERSION: i16 = 10;
 
 refusable!(CommitLinkOffsetsRequest, Cluster, CommitLinkOffsetsResponse {});
@@ -42,7 +46,11 @@ pub async fn handle(
     }
     let node = Context {
         caller: Caller::NODE,
-        rights: &[(Operation::Read, ResourceType::Topic)],
+        rights: &[
+            (Operation::Read, ResourceType::Topic),
+            (Operation::Describe, ResourceType::Topic),
+            (Operation::Describe, ResourceType::Group),
+        ],
         peer: ctx.peer.clone(),
         software: ctx.software.clone(),
         produced: ctx.produced.clone(),
@@ -92,7 +100,26 @@ async fn commit(ctx: &Context, group: &LinkedGroup) -> Result<i16, CloseReason> 
         partitions: all.iter().map(partition).collect(),
     });
     let request = OffsetCommitRequest { group_id, topics: topics.collect(), ..Default::default() };
-    Ok(error_of(&offset_commit::handle(ctx, request, OFFSET_COMMIT_VERSION).await?))
+    let error = error_of(&offset_commit::handle(ctx, request, OFFSET_COMMIT_VERSION).await?);
+    if error == ErrorCode::UnknownMemberId.code() && is_behind_promotion(ctx, group).await? {
+        return Ok(ErrorCode::GroupSubscribedToTopic.code());
+    }
+    Ok(error)
+}
+
+/// Whether the group would read records again if its topics were promoted without these offsets.
+async fn is_behind_promotion(ctx: &Context, group: &LinkedGroup) -> Result<bool, CloseReason> {
+    let groups = vec![OffsetFetchRequestGroup { group_id: group.group_id.clone(), topics: None, ..Default::default() }];
+    let fetched =
+        offset_fetch::handle(ctx, OffsetFetchRequest { groups, ..Default::default() }, OFFSET_FETCH_VERSION).await?;
+    let (image, mut stored) = (ctx.state.metadata.load(), BTreeMap::new());
+    for topic in fetched.groups.iter().flat_map(|group| &group.topics) {
+        stored.extend(topic.partitions.iter().map(|it| ((topic.topic_id, it.partition_index), it.committed_offset)));
+    }
+    Ok(group.offsets.iter().any(|it| {
+        image.mirrors.get(&TopicId(it.topic_id)).is_some_and(|mirror| mirror.state.is_promoting())
+            && stored.get(&(it.topic_id, it.partition)).copied().unwrap_or(0) < it.offset
+    }))
 }
 
 fn error_of(response: &dyn AnyMessage) -> i16 {

@@ -103,7 +103,7 @@ impl SoleBroker {
             epoch: state.code().into(),
             failures: [].into(),
             complete_at: raftsman_types::WallTime(0),
-            ignores_tombstones: false,
+            accepts_gaps: false,
             ends: Vec::new(),
         };
         self.image.mirrors.insert(AT.topic_id, Arc::new(mirror));

@@ -135,10 +135,12 @@ impl LinkChange<'_> {
                 return Err(reject("Topic deletion is disabled: set delete.topic.enable=true on the controllers."));
             }
             (LinkAction::Recopy, _) => authorize(self.call, Operation::Delete, topic)?,
-            (LinkAction::Resume, _) if request.force && !before.state.is_writable() => {
+            (LinkAction::Resume, _) if !before.state.is_writable() => {
                 // `describe` shows a failure before it is stored, so a named topic does not need a stored one.
-                mirror.ignores_tombstones |= !request.topics.is_empty()
-                    || before.failures.values().any(|it| *it == CopyFailure::TombstonesMissed);
+                let is_gap =
+                    |it: &CopyFailure| matches!(it, CopyFailure::TombstonesMissed | CopyFailure::SourceExpired);
+                mirror.accepts_gaps = request.force
+                    && (before.accepts_gaps || !request.topics.is_empty() || before.failures.values().any(is_gap));
             }
             _ => {}
         }

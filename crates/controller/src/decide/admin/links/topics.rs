@@ -71,7 +71,7 @@ impl LinkChange<'_> {
             epoch: self.epoch_after(earlier.map_or(0, |mirror| mirror.epoch)),
             failures: BTreeMap::new(),
             complete_at: self.call.context.wall_time,
-            ignores_tombstones: false,
+            accepts_gaps: false,
             ends: Vec::new(),
         }
     }
