@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use raftsman_client::NewTopic;
-use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, execute, repository, require};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, execute, raftsman_binary, repository, require};
 
 fn cross(arguments: &[&str]) {
     let script = repository().join("tests/platforms/cross.sh");
@@ -38,4 +38,15 @@ fn a_node_that_finds_its_directory_case_insensitive_rejects_colliding_topics() {
     let topic = NewTopic { name: "Orders".to_owned(), ..NewTopic::default() };
     let error = cluster.tools().ask(async |client| client.create_topic(&topic, false).await).unwrap_err().to_string();
     assert!(error.contains("collides with topic 'orders'"), "{error}");
+}
+
+#[test]
+#[ignore = "needs a network namespace"]
+fn the_demo_runs_with_a_single_loopback_address_as_on_macos() {
+    require(&[Need::Namespaces]);
+    let script =
+        "ip link set lo up; ip address del 127.0.0.1/8 dev lo; ip address add 127.0.0.1/32 dev lo; exec \"$@\"";
+    let mut demo = Command::new("unshare");
+    demo.args(["--map-root-user", "--net", "sh", "-ec", script, "sh"]).arg(raftsman_binary());
+    execute(demo.args(["demo", "--kills", "1", "--seconds", "1", "--rate", "100"])).unwrap();
 }

@@ -34,21 +34,23 @@ impl Scratch {
     }
 
     /// Locations for nodes. Each gets its own loopback address, so that no other process takes a
-    /// dead node's port and connections to it are refused.
+    /// dead node's port and connections to it are refused. On a system that has only 127.0.0.1, such as
+    /// macOS, the nodes share that address.
     ///
     /// # Errors
     /// A loopback address cannot be listened on.
     pub fn places(&self, count: u8) -> io::Result<Vec<NodeLocation>> {
         let [_, _, a, b] = (std::process::id() ^ moment()).to_be_bytes();
+        // All sockets stay open until all ports are known, or two ports could be the same.
+        let mut sockets = Vec::new();
+        let mut free_address = |host| sockets.push_mut(free_port(host)?).local_addr();
         (1..=count)
             .map(|node| {
                 // Other programs use 127.0.x.y.
                 let host = Ipv4Addr::new(127, a.max(1), b, node);
-                // Both stay open until both are known, or they could be the same.
-                let (clients, controller) = (free_port(host)?, free_port(host)?);
                 Ok(NodeLocation {
-                    clients: clients.local_addr()?,
-                    controller: controller.local_addr()?,
+                    clients: free_address(host)?,
+                    controller: free_address(host)?,
                     console: None,
                     registry: None,
                     proxy: None,
@@ -70,8 +72,12 @@ impl Drop for Scratch {
 }
 
 fn free_port(host: Ipv4Addr) -> io::Result<ListeningSocket> {
-    ListeningSocket::bind_address((host, 0).into())
-        .map_err(|error| io::Error::new(error.kind(), format!("listening on {host}: {error}")))
+    match ListeningSocket::bind_address((host, 0).into()) {
+        Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable && host != Ipv4Addr::LOCALHOST => {
+            free_port(Ipv4Addr::LOCALHOST)
+        }
+        bound => bound.map_err(|error| io::Error::new(error.kind(), format!("listening on {host}: {error}"))),
+    }
 }
 
 /// The nanoseconds of the current time, to make names and addresses differ between runs.
