@@ -1,6 +1,5 @@
 //! `raftsman cluster --temporary`. `cargo xtask dist` tests the installed packages that wrap it.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -89,6 +88,33 @@ fn a_leader_fails_over_and_returns_on_its_port() {
 }
 
 #[test]
+fn a_leader_request_names_a_missing_majority() {
+    let mut cluster = start("--nodes 2 --topic orders");
+    for line in ["kill 1", "kill 2", "start 1"] {
+        assert_eq!(cluster.request(line)["ok"], true, "{line}");
+    }
+    let response = cluster.request("leader orders 0").to_string();
+    assert!(response.contains("start or resume more nodes"), "{response}");
+}
+
+#[test]
+fn a_cluster_with_a_late_node_survives_a_kill_as_soon_as_it_is_ready() {
+    let (mut command, home) = isolated("--topic orders");
+    let starting = std::thread::spawn(move || TemporaryCluster::start(&mut command));
+    let read = |file: &str| fs::read_to_string(fs::read_dir(&home).ok()?.next()?.ok()?.path().join(file)).ok();
+    let late = || read("node-3/raftsman.pid")?.trim().parse::<u32>().ok();
+    wait_until("node 3 to start", PATIENCE, || late().is_some());
+    signal_process(late().unwrap(), Signal::STOP);
+    wait_until("the other nodes to form the cluster", PATIENCE, || {
+        read("node-1/raftsman.log").is_some_and(|log| log.contains("INFO ready"))
+    });
+    signal_process(late().unwrap(), Signal::CONT);
+    let mut cluster = starting.join().unwrap();
+    assert_eq!(cluster.request("kill 1")["ok"], true);
+    cluster.tools().create_topic("later", 1, 2);
+}
+
+#[test]
 fn each_line_gets_one_response() {
     let mut cluster = start("--nodes 1");
     let long = format!("kill 1{}x", " ".repeat(5_000));
@@ -147,7 +173,9 @@ fn a_new_cluster_removes_only_abandoned_directories() {
     let (living, killed) = (TemporaryCluster::start(&mut command), TemporaryCluster::start(&mut command));
     let copy = killed.directory().with_extension("copy");
     fs::create_dir(&copy).unwrap();
-    fs::copy(killed.directory().join(".janitor.lock"), copy.join(".janitor.lock")).unwrap();
+    for file in [".janitor.lock", ".started"] {
+        fs::copy(killed.directory().join(file), copy.join(file)).unwrap();
+    }
     let group = getpgid(Pid::from_raw(process_ids(&killed.description)[0].cast_signed())).unwrap();
     kill_process_group(group, Signal::KILL).unwrap();
     signal_process(killed.process.id(), Signal::KILL);
@@ -181,6 +209,25 @@ fn a_command_gets_the_addresses_and_determines_the_exit_code() {
 }
 
 #[test]
+fn a_command_receives_repeated_signals_and_does_not_outlive_a_kill() {
+    let script = "trap 'trap finish TERM; echo first' TERM; finish() { exit 5; }; echo $$
+        for _ in $(seq 6000); do sleep 0.1; done";
+    for (last, code) in [(Signal::TERM, Some(5)), (Signal::KILL, None)] {
+        let words = ["cluster", "--temporary", "--nodes=1", "--", "sh", "-c", script];
+        let mut command = RunningCommand::start(&words, |_| ());
+        let shell: u32 = command.wait_for("the command", PATIENCE, |printed| printed.trim().parse().ok());
+        command.signal(Signal::TERM);
+        command.wait_for("the first signal", PATIENCE, |printed| printed.contains("first").then_some(()));
+        // Signals in quick succession count as one.
+        wait_until("the command to exit", PATIENCE, || {
+            command.signal(last);
+            !is_alive(shell)
+        });
+        assert_eq!(command.wait(PATIENCE).code(), code);
+    }
+}
+
+#[test]
 fn a_bad_option_is_explained_and_leaves_nothing() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();
@@ -188,6 +235,11 @@ fn a_bad_option_is_explained_and_leaves_nothing() {
         ("--override num.partitions=many", "num.partitions"),
         ("--override num.partition=2", "did you mean num.partitions"),
         ("--override log.dirs=data", "cannot be overridden"),
+        ("--override log.dir=data", "cannot be overridden"),
+        (&format!("--override advertised.listeners=PLAINTEXT://127.0.0.1:{port}"), "cannot be overridden"),
+        (&format!("--override controller.quorum.bootstrap.servers=127.0.0.1:{port}"), "cannot be overridden"),
+        ("--", "no command follows"),
+        ("pytest", "--temporary -- pytest"),
         ("--override console.listener=nonsense", "127.0.0.1:PORT"),
         ("--secure --override ssl.keystore.location=/no/such.pem", "/no/such.pem"),
         ("--override offsets.topic.replication.factor=3", "needs 3 nodes"),
@@ -209,18 +261,29 @@ fn a_bad_option_is_explained_and_leaves_nothing() {
 #[test]
 #[ignore = "long: starts 120 clusters"]
 fn twenty_concurrent_and_a_hundred_consecutive_clusters_work() {
-    let start_and_use = || {
-        let cluster = start("--topic orders:6");
-        produce_consume_and_transact(&cluster.tools(), "orders");
-        cluster
-    };
-    let clusters = [(); 20].map(|()| std::thread::spawn(start_and_use)).map(|thread| thread.join().unwrap());
-    let all_nodes = clusters.iter().flat_map(|cluster| nodes(&cluster.description));
-    assert_eq!(all_nodes.map(|node| address(&node["address"])).collect::<BTreeSet<_>>().len(), 60);
-    for mut cluster in clusters.into_iter().chain((0..100).map(|_| start_and_use())) {
-        assert_eq!(process_ids(&cluster.request("status")), process_ids(&cluster.description));
-        assert!(cluster.process.wait().unwrap().success() && !cluster.directory().exists());
+    // Sixty unoptimized nodes overload a small machine. `cargo xtask bench temporary` uses three nodes each.
+    TemporaryCluster::run_concurrently(20, 1);
+    (0..100).for_each(|_| TemporaryCluster::run_concurrently(1, 1));
+}
+
+#[test]
+fn a_cluster_waits_for_earlier_clusters_to_start() {
+    let (mut command, home) = isolated("--nodes 1");
+    let cores = std::thread::available_parallelism().unwrap().get();
+    let earlier: Vec<_> = (0..cores + 20).map(|n| home.path().join(format!("raftsman-temporary-00{n}"))).collect();
+    for directory in &earlier {
+        fs::create_dir(directory).unwrap();
     }
+    let waiting = std::thread::spawn(move || TemporaryCluster::start(&mut command));
+    // Meanwhile, a larger cluster in another TMPDIR starts and ends.
+    let (mut other, _other_home) = isolated("--nodes 3");
+    drop(TemporaryCluster::start(&mut other));
+    assert!(!waiting.is_finished());
+    for directory in &earlier {
+        fs::write(directory.join(".started"), "").unwrap();
+    }
+    wait_until("the cluster to start", PATIENCE, || waiting.is_finished());
+    assert!(waiting.join().unwrap().directory().join(".started").exists());
 }
 
 #[test]

@@ -16,6 +16,11 @@ const KAFKA_RUNS: usize = 3;
 
 pub fn run() -> Result {
     report("Raftsman", (0..RUNS).map(|_| raftsman()).unzip(), ["300 ms", "1000 ms"]);
+    for (what, rounds, count) in [("20 concurrent clusters", 1, 20), ("100 consecutive clusters", 100, 1)] {
+        let started = Instant::now();
+        (0..rounds).for_each(|_| TemporaryCluster::run_concurrently(count, 3));
+        figure(&format!("{what}: start, first use and cleanup"), format!("{:.1?}", started.elapsed()), "");
+    }
     let program = apache_kafka()?;
     report("Apache Kafka", (0..KAFKA_RUNS).map(|_| kafka(&program)).unzip(), ["", ""]);
     Ok(())

@@ -34,6 +34,24 @@ impl TemporaryCluster {
         TemporaryCluster { process, description: read(&mut output), output }
     }
 
+    /// Starts and uses `count` clusters at the same time, and then ends them.
+    ///
+    /// # Panics
+    /// A cluster fails, loses a node, or leaves its directory behind.
+    pub fn run_concurrently(count: usize, nodes: usize) {
+        let start_and_use = move || {
+            let cluster = Self::start(&mut Self::command(&format!("--nodes {nodes} --topic orders:6")));
+            produce_consume_and_transact(&cluster.tools(), "orders");
+            cluster
+        };
+        let threads: Vec<_> = (0..count).map(|_| std::thread::spawn(start_and_use)).collect();
+        let clusters: Vec<_> = threads.into_iter().map(|thread| thread.join().expect("the cluster works")).collect();
+        for mut cluster in clusters {
+            assert_eq!(cluster.request("status"), cluster.description);
+            assert!(cluster.process.wait().is_ok_and(|status| status.success()) && !cluster.directory().exists());
+        }
+    }
+
     pub fn request(&mut self, line: &str) -> Value {
         writeln!(self.process.stdin.as_ref().expect("the input is open"), "{line}").expect("the command reads");
         read(&mut self.output)

@@ -13,6 +13,7 @@ use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
 use super::janitor::Janitor;
 use super::plan::Plan;
 use super::probe::Probe;
+use super::start_queue;
 use crate::cluster::{LOOK_EVERY, Node, supervisor};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,13 +57,15 @@ impl<'a> Cluster<'a> {
 
     /// Starts all nodes, and waits until the cluster is ready.
     pub async fn launch(&mut self, topics: &[NewTopic]) -> Result<(), String> {
+        start_queue::wait(self.directory()).await;
         // All ports listen first, so that no node has to retry its connections to the others.
         let sockets = (0..self.nodes.len()).map(|index| self.listen(index)).collect::<Result<Vec<_>, _>>()?;
         for (index, sockets) in sockets.into_iter().enumerate() {
             self.spawn(index, &sockets)?;
         }
         let probe = self.probe()?;
-        self.unless_node_exits(pin!(probe.prepare(topics))).await
+        self.unless_node_exits(pin!(probe.prepare(topics))).await?;
+        start_queue::leave(self.directory())
     }
 
     /// Starts or resumes a node. With a controller quorum, waits until the running nodes are in sync.

@@ -14,6 +14,7 @@ use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::time::UNIX_EPOCH;
 
 use raftsman_tools::output::complain;
 use raftsman_tools::signals::EndSignals;
@@ -72,7 +73,8 @@ impl Janitor {
 pub fn run() -> io::Result<()> {
     // The kernel sends SIGHUP to this process group if the command exits while a node is paused.
     let _ignored = EndSignals::listen_without_timeout().map_err(|error| io::Error::other(error.to_string()))?;
-    let (parent, name) = (parent_directory()?, format!("{PREFIX}{:016x}", rand::random::<u64>()));
+    let now_us = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros();
+    let (parent, name) = (parent_directory()?, format!("{PREFIX}{now_us:014x}{:08x}", rand::random::<u32>()));
     let directory = parent.join(&name);
     let created = DirBuilder::new().mode(0o700).create(&directory);
     created.map_err(|error| io::Error::other(format!("cannot create {}: {error}", directory.display())))?;
@@ -109,16 +111,26 @@ fn parent_directory() -> io::Result<PathBuf> {
     Ok(parent)
 }
 
-/// Removes this user's directories whose janitor was killed. A copy under another name is kept.
-fn remove_abandoned(parent: &Path) {
-    for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
-        let (name, lock) = (entry.file_name(), entry.path().join(LOCK_FILE));
-        if name.to_string_lossy().starts_with(PREFIX)
+/// The directories of this user's temporary clusters, oldest first. Omits those that cannot be read.
+pub fn cluster_directories(parent: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(parent).into_iter().flatten().flatten();
+    let own = entries.filter(|entry| {
+        entry.file_name().to_string_lossy().starts_with(PREFIX)
             && entry.metadata().is_ok_and(|it| it.is_dir() && it.uid() == geteuid().as_raw())
-            && fs::read(&lock).is_ok_and(|content| content == name.as_encoded_bytes())
+    });
+    let mut directories: Vec<PathBuf> = own.map(|entry| entry.path()).collect();
+    directories.sort();
+    directories
+}
+
+/// Removes the directories whose janitor was killed. A copy under another name is kept.
+fn remove_abandoned(parent: &Path) {
+    for directory in cluster_directories(parent) {
+        let lock = directory.join(LOCK_FILE);
+        if fs::read_to_string(&lock).is_ok_and(|name| parent.join(name) == directory)
             && let Ok(lock) = File::open(&lock)
             && lock.try_lock().is_ok()
-            && let Err(error) = remove(&entry.path())
+            && let Err(error) = remove(&directory)
         {
             complain!("raftsman cluster: {error}");
         }

@@ -11,6 +11,7 @@ mod description;
 mod janitor;
 mod plan;
 mod probe;
+mod start_queue;
 
 use std::process::ExitCode;
 
@@ -31,6 +32,10 @@ pub fn topic(text: &str) -> Result<NewTopic, String> {
 }
 
 pub async fn run(arguments: &Arguments, log_level: Option<&str>) -> Result<ExitCode, String> {
+    // Otherwise `-- $UNSET` would report success without running any test.
+    if arguments.command.is_empty() && std::env::args_os().any(|word| word == "--") {
+        return Err("no command follows --; add the command, or remove --".to_owned());
+    }
     let mut end = EndSignals::listen_without_timeout().map_err(|error| error.to_string())?;
     let janitor = Janitor::start().map_err(|error| format!("cannot prepare the cluster's directory: {error}"))?;
     let outcome = async {

@@ -12,12 +12,16 @@ use crate::cluster::layout::{NodeLayout, NodeLocation, lay_out};
 use crate::cluster::{Arguments, check_settings, closed};
 
 /// Settings that define the cluster's layout, and therefore cannot be overridden.
-const MANAGED: [&str; 7] = [
+const MANAGED: [&str; 10] = [
     node::NODE_ID.name(),
     node::BROKER_ID.name(),
     node::PROCESS_ROLES.name(),
     node::LISTENERS.name(),
+    // Clients would follow a copied address such as localhost:9092 to another cluster.
+    node::ADVERTISED_LISTENERS.name(),
     node::CONTROLLER_QUORUM_VOTERS.name(),
+    node::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name(),
+    node::LOG_DIR.name(),
     node::LOG_DIRS.name(),
     node::METADATA_LOG_DIR.name(),
 ];
@@ -126,6 +130,9 @@ fn settings(arguments: &Arguments) -> Vec<(String, String)> {
         (node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR.name(), if arguments.nodes >= 3 { "3" } else { "1" }),
         (node::SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS.name(), "1"),
         (node::GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS.name(), "0"),
+        // A busy test machine should not cause failovers. A killed node is still detected immediately.
+        (node::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS.name(), "2000"),
+        (node::BROKER_SESSION_TIMEOUT_MS.name(), "3000"),
     ];
     let overrides = arguments.overrides.iter().filter(|(key, _)| !HTTP_LISTENERS.contains(&key.as_str()));
     defaults.iter().map(|&(key, value)| (key.to_owned(), value.to_owned())).chain(overrides.cloned()).collect()
