@@ -1,8 +1,9 @@
 //! `raftsman cluster` starts nodes, restarts killed ones, and ends them when it ends itself.
 
 use std::net::TcpListener;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use raftsman_testkit::{PATIENCE, RunningCommand, Tools, is_alive, raftsman_binary, signal_process, wait_until};
 use rustix::process::Signal;
@@ -108,8 +109,13 @@ fn nodes_die_with_the_command() {
     let nodes = node_processes(&mut cluster);
     assert!(nodes.len() == 3 && nodes.iter().all(|pid| is_alive(*pid)));
     assert!(is_alive(cluster.process_id()));
+    // The kernel resumes a process group when it is orphaned. This process prevents that, as the
+    // first process of a container can.
+    let member = Command::new("cat").stdin(Stdio::piped()).process_group(nodes[0].cast_signed()).spawn().unwrap();
+    signal_process(nodes[0], Signal::STOP);
     cluster.signal(Signal::KILL);
     wait_until("the nodes to be gone", PATIENCE, || !nodes.iter().any(|pid| is_alive(*pid)));
+    member.wait_with_output().unwrap();
 }
 
 #[test]

@@ -236,6 +236,9 @@ fn forgotten_flag(error: &clap::Error, tool: &str) -> Option<String> {
     let root = Arguments::command();
     let has_topic = root.find_subcommand(tool)?.get_arguments().any(|flag| flag.get_long() == Some("topic"));
     let is_name = error.kind() == ErrorKind::UnknownArgument && !word.starts_with('-');
+    if is_name && tool == "cluster" {
+        return Some(format!("If {word} is a command that runs tests: raftsman cluster --temporary -- {word}"));
+    }
     (is_name && has_topic).then(|| format!("If {word} is a topic: --topic {word}"))
 }
 

@@ -1,9 +1,9 @@
-//! Inspects the processes of this machine.
+//! Inspects the processes of this machine, and ties a process to its parent.
 
 #[cfg(target_os = "linux")]
-pub(crate) use linux::{command_lines, process_context};
+pub(crate) use linux::{command_lines, process_context, signal_at_parent_exit};
 #[cfg(not(target_os = "linux"))]
-pub(crate) use portable::{command_lines, process_context};
+pub(crate) use portable::{command_lines, process_context, signal_at_parent_exit};
 
 /// The process id and the arguments, starting with the program.
 type CommandLine = (i32, Vec<String>);
@@ -29,6 +29,11 @@ mod linux {
     #[expect(clippy::unnecessary_wraps, reason = "the portable version can fail")]
     pub(crate) fn process_context(id: i32) -> Option<ProcessContext> {
         Some(ProcessContext { variables: read_words(id, "environ"), directory: format!("/proc/{id}/cwd").into() })
+    }
+
+    /// Requests a signal for this process when the *thread* that started it exits.
+    pub(crate) fn signal_at_parent_exit(signal: rustix::process::Signal) -> io::Result<()> {
+        Ok(rustix::process::set_parent_process_death_signal(Some(signal))?)
     }
 
     /// A file is unreadable only if the process has ended or belongs to another user.
@@ -62,6 +67,13 @@ mod portable {
         system.refresh_processes_specifics(ProcessesToUpdate::Some(&[id]), false, wanted);
         let process = system.process(id)?;
         Some(ProcessContext { variables: texts(process.environ()), directory: process.cwd()?.to_owned() })
+    }
+
+    /// Other systems have no such signal.
+    #[cfg(not(target_os = "linux"))]
+    #[expect(clippy::unnecessary_wraps, reason = "the Linux version can fail")]
+    pub(crate) fn signal_at_parent_exit(_signal: rustix::process::Signal) -> io::Result<()> {
+        Ok(())
     }
 
     fn texts(words: &[OsString]) -> Vec<String> {

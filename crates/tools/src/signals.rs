@@ -23,8 +23,10 @@ const DUPLICATE_WITHIN: Duration = Duration::from_millis(200);
 /// How long a client tool may take to flush or commit after a signal.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
-static FIRST_SIGNAL: LazyLock<watch::Sender<Option<EndSignal>>> = LazyLock::new(watch::Sender::default);
+/// The first signal, or the latest signal while signals are forwarded.
+static SIGNAL: LazyLock<watch::Sender<Option<EndSignal>>> = LazyLock::new(watch::Sender::default);
 static HAS_TIMEOUT: AtomicBool = AtomicBool::new(false);
+static IS_FORWARDING: AtomicBool = AtomicBool::new(false);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EndSignal {
@@ -56,7 +58,7 @@ impl EndSignals {
     /// # Errors
     /// As for [`install`].
     pub fn listen_without_timeout() -> Result<EndSignals, Failure> {
-        let signals = EndSignals(FIRST_SIGNAL.subscribe());
+        let signals = EndSignals(SIGNAL.subscribe());
         install().map(|()| signals)
     }
 
@@ -64,6 +66,13 @@ impl EndSignals {
     pub async fn received(&mut self) -> EndSignal {
         // The sender is static, so the wait cannot fail.
         self.0.wait_for(Option::is_some).await.ok().and_then(|first| *first).unwrap_or(TERMINATE)
+    }
+
+    /// Waits for the next signal to forward to a child process. After this call, a second signal
+    /// no longer ends this process.
+    pub async fn next_to_forward(&mut self) -> EndSignal {
+        IS_FORWARDING.store(true, Ordering::Release);
+        self.0.changed().await.ok().and_then(|()| *self.0.borrow_and_update()).unwrap_or(TERMINATE)
     }
 
     /// The exit code for the first signal, if one has arrived.
@@ -111,9 +120,16 @@ fn start_thread() -> io::Result<()> {
 /// Returns when the process has to exit immediately.
 async fn fatal_signal(mut signals: BoxStream<'static, EndSignal>) -> Option<EndSignal> {
     let first = signals.next().await?;
-    let received = Instant::now();
-    if FIRST_SIGNAL.send(Some(first)).is_err() {
+    let mut received = Instant::now();
+    if SIGNAL.send(Some(first)).is_err() {
         return Some(first);
+    }
+    while IS_FORWARDING.load(Ordering::Acquire) {
+        let next = Some(signals.next().await?);
+        if next != *SIGNAL.borrow() || received.elapsed() > DUPLICATE_WITHIN {
+            received = Instant::now();
+            SIGNAL.send_replace(next);
+        }
     }
     // When a terminal is closed, both the shell and the kernel send SIGHUP.
     let mut later = signals.filter(|next| std::future::ready(*next != HANGUP && received.elapsed() > DUPLICATE_WITHIN));

@@ -50,7 +50,7 @@ impl Node {
         &self.layout
     }
 
-    /// Starts the process.
+    /// Starts the process. Call this on the main thread, because the node may end with the calling thread.
     ///
     /// # Errors
     /// Its folder or log cannot be written, or the process cannot be made.

@@ -42,6 +42,11 @@ pub async fn run(
             None => command.env_remove(name),
         };
     }
+    #[expect(unsafe_code, reason = "only the child process can request this signal")]
+    // SAFETY: the closure makes one system call, and neither allocates nor locks.
+    unsafe {
+        command.pre_exec(|| crate::platform::signal_at_parent_exit(Signal::TERM));
+    }
     let mut child = match command.spawn() {
         Ok(child) => child,
         Err(error) => {
@@ -49,11 +54,10 @@ pub async fn run(
             return Ok(ExitCode::from(if error.kind() == ErrorKind::NotFound { 127 } else { 126 }));
         }
     };
-    let status = tokio::select! {
-        status = child.wait() => status,
-        signal = end.received() => {
-            forward(signal, &child);
-            child.wait().await
+    let status = loop {
+        tokio::select! {
+            status = child.wait() => break status,
+            signal = end.next_to_forward() => forward(signal, &child),
         }
     };
     let status = status.map_err(|error| format!("waiting for {}: {error}", program.display()))?;

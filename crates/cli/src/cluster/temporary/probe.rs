@@ -2,7 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use raftsman_client::{Client, ClientError, ClientOptions, Metadata, NewTopic, OffsetAt, Security};
+use raftsman_client::{
+    Client, ClientError, ClientOptions, FeatureUpdate, FeatureUpgrade, Metadata, NewTopic, OffsetAt, Security,
+};
+use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_types::{Backoff, ErrorCode, TopicPartition};
 
 use crate::cluster::{Node, READY_WITHIN};
@@ -10,6 +13,8 @@ use crate::cluster::{Node, READY_WITHIN};
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(2), max: Duration::from_millis(20) };
 /// The client ID, and the ID of a group and a transaction that are looked up but never created.
 const ID: &str = "raftsman-cluster";
+/// A node that has started without a controller quorum does not respond until the quorum returns.
+const TIMEOUT_WITHOUT_QUORUM: Duration = Duration::from_secs(5);
 
 /// The running nodes, each with a client that bootstraps from it. There is at least one node.
 pub struct Probe {
@@ -42,6 +47,8 @@ impl Probe {
     /// Creates the topics of a new cluster, and waits until topics, groups and transactions work.
     pub async fn prepare(&self, topics: &[NewTopic]) -> Result<(), String> {
         self.wait_until_in_sync().await?;
+        self.wait_for_voters().await?;
+        self.finalize_features().await.map_err(|error| error.to_string())?;
         create_topics(&self.admin, topics).await.map_err(|error| error.to_string())?;
         let views = self.wait_until(&|views| in_sync(views, &self.running)).await?;
         let mut partitions = Vec::new();
@@ -61,7 +68,12 @@ impl Probe {
 
     /// Waits until the running nodes agree that one of them leads a partition.
     pub async fn leader(&self, topic: &str, index: i32, has_quorum: bool) -> Result<i32, String> {
-        let views = self.views().await?;
+        let views = tokio::select! {
+            views = self.views() => views?,
+            () = tokio::time::sleep(TIMEOUT_WITHOUT_QUORUM), if !has_quorum => {
+                return Err("the running nodes are not a majority; start or resume more nodes".to_owned());
+            }
+        };
         let partition = views.iter().find_map(|view| view.partition(topic, index));
         let partition = partition.ok_or_else(|| format!("partition {index} of topic {topic} does not exist"))?;
         let agreed = |views: &[Metadata]| {
@@ -73,6 +85,41 @@ impl Probe {
             return agreed(&views).map_err(|error| format!("{error}; start or resume more nodes"));
         }
         agreed(&self.wait_until(&|views| agreed(views).map(drop)).await?)
+    }
+
+    /// A node that starts late becomes a voter only after its broker is ready. Until then, the
+    /// cluster may not survive the loss of another node.
+    async fn wait_for_voters(&self) -> Result<(), String> {
+        let started = Instant::now();
+        loop {
+            let missing = match self.admin.describe_quorum().await {
+                Ok(quorum) if quorum.voters.len() == self.running.len() => return Ok(()),
+                Ok(quorum) => format!("only {} nodes are voters", quorum.voters.len()),
+                Err(error) => error.to_string(),
+            };
+            if started.elapsed() > READY_WITHIN {
+                return Err(format!("timed out after {} s: {missing}", READY_WITHIN.as_secs()));
+            }
+            tokio::time::sleep(BACKOFF.max).await;
+        }
+    }
+
+    /// A cluster forms at the lowest metadata level if a controller responds late. These nodes all
+    /// run the same binary, so they support the highest level.
+    async fn finalize_features(&self) -> Result<(), ClientError> {
+        let name = RAFTSMAN_METADATA_VERSION.to_owned();
+        let feature = self.admin.describe_features().await?.features.remove(&name).unwrap_or_default();
+        if feature.finalized == feature.supported_max {
+            return Ok(());
+        }
+        let updates = [FeatureUpdate { name, level: feature.supported_max, upgrade: FeatureUpgrade::Upgrade }];
+        let started = Instant::now();
+        loop {
+            match self.admin.update_features(&updates, false).await {
+                Err(_) if started.elapsed() < READY_WITHIN => tokio::time::sleep(BACKOFF.max).await,
+                result => return result,
+            }
+        }
     }
 
     async fn views(&self) -> Result<Vec<Metadata>, String> {
