@@ -2,9 +2,9 @@ export interface ClusterOptions {
   /** The number of nodes. The default is 3. */
   nodes?: number;
   /** Partition counts by topic name, or a list of names. */
-  topics?: Record<string, number> | string[];
+  topics?: Record<string, number> | Map<string, number> | string[] | Set<string>;
   /** Broker settings. */
-  overrides?: Record<string, string | number | boolean>;
+  overrides?: Record<string, string | number | boolean> | Map<string, string | number | boolean>;
   /** Enables TLS, SASL and ACLs. */
   secure?: boolean;
   /** The client port of the first node. The default is a free port. */

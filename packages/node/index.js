@@ -3,6 +3,7 @@
 
 const { spawn } = require("node:child_process");
 const { createInterface } = require("node:readline");
+const { types } = require("node:util");
 
 /** @import { Cluster, ClusterOptions, Node } from "./index.d.ts" */
 
@@ -94,16 +95,22 @@ function nodeOf(connection, { id, address, log, schema_registry_url, health_url 
   return { id, address, log, ...urls, kill, stop, pause, resume, start };
 }
 
+/** @param {object} values @param {string} separator @returns {string[]} */
+function entriesOf(values, separator) {
+  const entries = types.isMap(values) ? [...values] : Object.entries(values);
+  return entries.map(([key, value]) => `${key}${separator}${value}`);
+}
+
 /** @param {ClusterOptions} options @returns {string[]} */
 function flagsOf({ nodes = 3, topics = [], overrides = {}, secure = false, basePort, ...others }) {
   const [unknown] = Object.keys(others);
   if (unknown) throw new ClusterError(`unknown option ${unknown}; use nodes, topics, overrides, secure or basePort`);
-  const hasCounts = typeof topics === "object" && !Array.isArray(topics);
-  const names = hasCounts ? Object.entries(topics).map((entry) => entry.join(":")) : [topics].flat();
+  const isList = typeof topics === "string" || Array.isArray(topics) || types.isSet(topics);
+  const names = isList ? [...(typeof topics === "string" ? [topics] : topics)] : entriesOf(topics, ":");
   return [
     `--nodes=${nodes}`,
     ...names.map((topic) => `--topic=${topic}`),
-    ...Object.entries(overrides).map(([key, value]) => `--override=${key}=${value}`),
+    ...entriesOf(overrides, "=").map((setting) => `--override=${setting}`),
     ...(secure ? ["--secure"] : []),
     ...(basePort === undefined ? [] : [`--base-port=${basePort}`]),
   ];
@@ -111,6 +118,7 @@ function flagsOf({ nodes = 3, topics = [], overrides = {}, secure = false, baseP
 
 /** @param {ClusterOptions} options @returns {Promise<Cluster>} */
 async function startCluster(options = {}) {
+  if (typeof options !== "object") throw new ClusterError("expected an object with options, as in { nodes: 3 }");
   const connection = new Connection(flagsOf(options));
   const description = await connection.response();
   const nodes = Array.from(description.nodes, (node) => nodeOf(connection, node));

@@ -3,12 +3,14 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
 import org.apache.kafka.clients.admin.Admin;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import raftsman.junit.ClusterException;
 import raftsman.junit.RaftsmanCluster;
@@ -40,6 +42,24 @@ class RaftsmanClusterTest {
             cluster.node(1).pause();
         }
         assertFalse(Files.exists(directory));
+    }
+
+    @Test
+    void aClusterOfParallelClassesEndsWithTheLastClass() {
+        RaftsmanCluster cluster = new RaftsmanCluster().withNodes(1);
+        cluster.withOverride("log.cleanup.policy", Set.of("compact", "delete"));
+        cluster.beforeAll(context("first"));
+        cluster.beforeAll(context("second"));
+        Path directory = cluster.directory();
+        cluster.afterAll(context("first"));
+        assertTrue(Files.exists(directory));
+        cluster.afterAll(context("second"));
+        assertFalse(Files.exists(directory));
+    }
+
+    private static ExtensionContext context(String id) {
+        Class<?>[] types = {ExtensionContext.class};
+        return (ExtensionContext) Proxy.newProxyInstance(types[0].getClassLoader(), types, (proxy, method, values) -> id);
     }
 
     @AfterAll

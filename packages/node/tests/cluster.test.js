@@ -9,6 +9,13 @@ test("a bad option is rejected with the program's message", async () => {
   await assert.rejects(startCluster({ node: 1 }), /unknown option node/);
 });
 
+test("maps, sets and numbers are not ignored", async () => {
+  await assert.rejects(startCluster({ overrides: new Map([["num.partitions", "many"]]) }), /num.partitions.*many/);
+  await assert.rejects(startCluster({ topics: new Map([["orders", 0]]) }), /orders:0/);
+  await assert.rejects(startCluster({ topics: new Set(["orders:0"]) }), /orders:0/);
+  await assert.rejects(startCluster(1), /expected an object/);
+});
+
 test("concurrent requests get their own responses", async () => {
   const cluster = await startCluster({ nodes: 1, topics: ["orders"] });
   const [missing, leader] = await Promise.allSettled([cluster.leader("missing"), cluster.leader("orders")]);

@@ -11,9 +11,13 @@ import java.io.InputStreamReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -33,8 +37,8 @@ public final class RaftsmanCluster
     private Process process;
     private BufferedReader output;
     private JsonObject description;
-    /** The ID of the class or test that has started the cluster. */
-    private String owner;
+    /** The IDs of the classes and tests that are using the cluster. They may run in parallel. */
+    private final Set<String> users = new HashSet<>();
 
     /** Sets the number of nodes. The default is 3. */
     public RaftsmanCluster withNodes(int count) {
@@ -47,6 +51,9 @@ public final class RaftsmanCluster
 
     /** Overrides a broker setting. */
     public RaftsmanCluster withOverride(String key, Object value) {
+        if (value instanceof Collection) {
+            value = ((Collection<?>) value).stream().map(String::valueOf).collect(Collectors.joining(","));
+        }
         return with("--override=" + key + "=" + value);
     }
 
@@ -148,9 +155,7 @@ public final class RaftsmanCluster
     @Override
     public synchronized void beforeEach(ExtensionContext context) {
         start();
-        if (owner == null) {
-            owner = context.getUniqueId();
-        }
+        users.add(context.getUniqueId());
     }
 
     @Override
@@ -170,8 +175,7 @@ public final class RaftsmanCluster
 
     @Override
     public synchronized void afterAll(ExtensionContext context) {
-        if (context.getUniqueId().equals(owner)) {
-            owner = null;
+        if (users.remove(context.getUniqueId()) && users.isEmpty()) {
             close();
         }
     }
