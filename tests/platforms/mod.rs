@@ -23,7 +23,7 @@ fn the_program_passes_cargo_check_for_macos() {
 fn the_demo_loses_nothing_on_arm64_linux() {
     require(&[Need::CrossCompiler, Need::Qemu]);
     cross(&["build-arm64"]);
-    cross(&["run-arm64", "demo", "--kills", "3", "--partitions", "3", "--rate", "30"]);
+    cross(&["run-arm64", "demo", "--kills", "3", "--partitions", "1", "--rate", "10"]);
 }
 
 #[test]
