@@ -21,6 +21,8 @@ use crate::root::target;
 
 /// How many tests run at a time per core. Tests with clusters wait about half of the time.
 const TESTS_PER_CORE: usize = 2;
+/// Emulated nodes miss their heartbeats if other tests run beside them.
+const RUNS_ALONE: &str = "tests/platforms::the_demo_loses_nothing_on_arm64_linux";
 const POLL_INTERVAL: Duration = Duration::from_millis(4);
 
 /// A test that has ended.
@@ -77,7 +79,8 @@ impl Pool {
         let mut cpu = cpu_of_ended_children().map_err(|error| error.to_string())?;
         while !tests.is_empty() || !running.is_empty() {
             while running.len() < at_once
-                && let Some(test) = tests.pop()
+                && running.iter().all(|other| other.test.name != RUNS_ALONE)
+                && let Some(test) = tests.pop_if(|test| test.name != RUNS_ALONE || running.is_empty())
             {
                 let name = test.name.clone();
                 running.push(self.start(test).map_err(|error| format!("{name} cannot be started: {error}"))?);
