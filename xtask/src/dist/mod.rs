@@ -20,6 +20,7 @@ use std::time::Instant;
 use flate2::Compression;
 
 use self::tree::Tree;
+use crate::cargo::{cargo, execute};
 use crate::root::{root, target};
 
 const PACKAGES: [&str; 6] = ["archive", "deb", "wheel", "npm", "junit", "image"];
@@ -83,15 +84,14 @@ fn run_in(Arguments { packages, binary, no_trial }: Arguments, folder: &Path) ->
 /// Builds a statically linked program, which runs on any Linux of this architecture.
 fn build() -> Result<PathBuf, String> {
     let triple = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let mut build = Command::new(cargo);
-    build.args(["build", "--release", "--locked", "--package", "raftsman-cli", "--target", &triple]);
-    build.env("RUSTFLAGS", "-C target-feature=+crt-static").current_dir(root());
-    let status = build.status().map_err(|error| format!("cargo: {error}"))?;
-    let program = target().join(triple).join("release/raftsman");
-    if !status.success() {
-        return Err(format!("the build ended with {status}"));
+    let mut build = cargo(&["rustc", "--release", "--locked", "--package=raftsman-cli", "--bin=raftsman"]);
+    build.args(["--target", &triple]).env("RUSTFLAGS", "-C target-feature=+crt-static");
+    // On this architecture, Rust links with LLD, which can merge the crates' identical copies of generic functions.
+    if cfg!(target_arch = "x86_64") {
+        build.args(["--", "-Clink-arg=-Wl,--icf=all"]);
     }
+    execute(&mut build)?;
+    let program = target().join(triple).join("release/raftsman");
     size::check(&program, size::TEXT_BYTES_MAX)?;
     Ok(program)
 }
