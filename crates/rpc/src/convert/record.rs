@@ -182,7 +182,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
             name: text(&r.name),
             topic_id: topic_id("create_topic.topic_id", &r.topic_id)?,
         },
-        Kind::DeleteTopic(r) => MetadataRecord::DeleteTopic { topic_id: topic_id("topic_id", &r.topic_id)? },
+        Kind::DeleteTopic(r) => deletion_from_pb(&r)?,
         Kind::CreatePartition(r) => {
             let at = at_from_pb("create_partition.at", r.at.as_ref())?;
             let state = r.state.as_ref().ok_or(ConvertError::Missing("create_partition.state"))?;
@@ -214,4 +214,8 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
             next_producer_id: r.next_producer_id,
         },
     })
+}
+
+fn deletion_from_pb(record: &pb::DeleteTopic) -> Result<MetadataRecord, ConvertError> {
+    Ok(MetadataRecord::DeleteTopic { topic_id: topic_id("delete_topic.topic_id", &record.topic_id)? })
 }

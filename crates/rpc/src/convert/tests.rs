@@ -214,7 +214,10 @@ fn what_cannot_be_is_refused_by_field() {
         Err(ConvertError::OutOfRange { field: "listener.port", value: 65536 })
     );
     let short = pb::DeleteTopic { topic_id: Bytes::from_static(b"short") };
-    assert_eq!(kind(Kind::DeleteTopic(short)), Err(ConvertError::NotAnId { field: "topic_id", length: 5 }));
+    assert_eq!(
+        kind(Kind::DeleteTopic(short)),
+        Err(ConvertError::NotAnId { field: "delete_topic.topic_id", length: 5 })
+    );
     let stateless = pb::CreatePartition { at: Some(pb::TopicIdPartition::default()), state: None };
     assert_eq!(kind(Kind::CreatePartition(stateless)), Err(ConvertError::Missing("create_partition.state")));
     let config = pb::SetConfig { resource_type: 3, ..Default::default() };
