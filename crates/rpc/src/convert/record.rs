@@ -182,7 +182,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
             name: text(&r.name),
             topic_id: topic_id("create_topic.topic_id", &r.topic_id)?,
         },
-        Kind::DeleteTopic(r) => deletion_from_pb(&r)?,
+        Kind::DeleteTopic(r) => deletion_from_pb(r)?,
         Kind::CreatePartition(r) => {
             let at = at_from_pb("create_partition.at", r.at.as_ref())?;
             let state = r.state.as_ref().ok_or(ConvertError::Missing("create_partition.state"))?;
