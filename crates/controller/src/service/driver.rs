@@ -156,13 +156,7 @@ impl Driver {
         self.leads_in_term = term;
         if term.is_some() {
             if self.quorum.feed().image().cluster_id.is_none() {
-                // The feature levels of the new cluster depend on the answers.
-                let controllers = self.quorum.survey_controllers().await;
-                self.step(Event::ControllersSurveyed(controllers));
-                let initial_users = self.quorum.survey_initial_users().await;
-                if let Some(actor) = &mut self.actor {
-                    actor.add_initial_users(initial_users);
-                }
+                self.survey_for_new_cluster().await;
             } else if !self.config.settings.initial_users.is_empty()
                 && self.quorum.feed().image().scram_users.is_empty()
             {
@@ -174,6 +168,24 @@ impl Driver {
             }
             self.advance();
             self.step(Event::LeadershipGained);
+        }
+    }
+
+    /// Collects the features and initial users of the controllers. Returns early if the cluster
+    /// already exists and this controller had not yet replayed its log.
+    async fn survey_for_new_cluster(&mut self) {
+        let quorum = self.quorum.clone();
+        let mut versions = quorum.feed().watch_version();
+        let replayed =
+            async { while quorum.feed().image().cluster_id.is_none() && versions.changed().await.is_ok() {} };
+        let surveyed = futures::future::join(quorum.survey_controllers(), quorum.survey_initial_users());
+        let (controllers, initial_users) = tokio::select! {
+                    responses = surveyed => responses,
+                    () = replayed => return,
+        };
+        self.step(Event::ControllersSurveyed(controllers));
+        if let Some(actor) = &mut self.actor {
+            actor.add_initial_users(initial_users);
         }
     }
 

@@ -2,10 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use raftsman_client::{
-    Client, ClientError, ClientOptions, FeatureUpdate, FeatureUpgrade, Metadata, NewTopic, OffsetAt, Security,
-};
-use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
+use raftsman_client::{Client, ClientError, ClientOptions, Metadata, NewTopic, OffsetAt, Security};
 use raftsman_types::{Backoff, ErrorCode, TopicPartition};
 
 use crate::cluster::{Node, READY_WITHIN};
@@ -48,7 +45,6 @@ impl Probe {
     pub async fn prepare(&self, topics: &[NewTopic]) -> Result<(), String> {
         self.wait_until_in_sync().await?;
         self.wait_for_voters().await?;
-        self.finalize_features().await.map_err(|error| error.to_string())?;
         create_topics(&self.admin, topics).await.map_err(|error| error.to_string())?;
         let views = self.wait_until(&|views| in_sync(views, &self.running)).await?;
         let mut partitions = Vec::new();
@@ -101,24 +97,6 @@ impl Probe {
                 return Err(format!("timed out after {} s: {missing}", READY_WITHIN.as_secs()));
             }
             tokio::time::sleep(BACKOFF.max).await;
-        }
-    }
-
-    /// A cluster forms at the lowest metadata level if a controller responds late. These nodes all
-    /// run the same binary, so they support the highest level.
-    async fn finalize_features(&self) -> Result<(), ClientError> {
-        let name = RAFTSMAN_METADATA_VERSION.to_owned();
-        let feature = self.admin.describe_features().await?.features.remove(&name).unwrap_or_default();
-        if feature.finalized == feature.supported_max {
-            return Ok(());
-        }
-        let updates = [FeatureUpdate { name, level: feature.supported_max, upgrade: FeatureUpgrade::Upgrade }];
-        let started = Instant::now();
-        loop {
-            match self.admin.update_features(&updates, false).await {
-                Err(_) if started.elapsed() < READY_WITHIN => tokio::time::sleep(BACKOFF.max).await,
-                result => return result,
-            }
         }
     }
 

@@ -11,6 +11,8 @@ use crate::raft::quorum::description::Description;
 
 /// A cached connection may lead to a process that has restarted, and a busy one may answer late.
 const ATTEMPTS: usize = 3;
+/// A new cluster asks only once for its feature levels and initial users, so it waits longer.
+pub(super) const FORMATION_ATTEMPTS: usize = 20;
 
 impl Quorum {
     /// Asks all members for their features. Learners that do not answer are left out, because a
@@ -20,7 +22,8 @@ impl Quorum {
         let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
         let mut reports: BTreeMap<_, _> = voters.map(|node| (node.node_id, None)).collect();
         reports.insert(self.node_id(), Some(features::supported()));
-        for _ in 0..ATTEMPTS {
+        let attempts = if self.feed.image().cluster_id.is_some() { ATTEMPTS } else { FORMATION_ATTEMPTS };
+        for _ in 0..attempts {
             let silent = membership.nodes().filter(|(_, node)| reports.get(&node.node_id).is_none_or(Option::is_none));
             let addresses: BTreeSet<String> = silent.map(|(_, node)| self.address_book.address_of(node)).collect();
             for answer in self.describe(addresses).await {

@@ -6,12 +6,10 @@ use raftsman_metadata::ScramUsers;
 use raftsman_rpc::{raft as pb, users_from_pb};
 use tokio::time::timeout;
 
+use super::features::FORMATION_ATTEMPTS;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::ASK_TIMEOUT;
 use crate::raft::types::{QuorumNode, RaftId};
-
-/// A busy controller may answer late.
-const ATTEMPTS: usize = 3;
 
 impl Quorum {
     /// The first users of the other members that answer.
@@ -23,7 +21,7 @@ impl Quorum {
     }
 
     async fn initial_users_of(&self, id: RaftId, node: &QuorumNode) -> Option<ScramUsers> {
-        for _ in 0..ATTEMPTS {
+        for _ in 0..FORMATION_ATTEMPTS {
             let mut client = self.peers.client(&self.address_book.address_of(node)).ok()?;
             if let Ok(Ok(reply)) = timeout(ASK_TIMEOUT, client.describe_member(pb::DescribeMemberRequest {})).await {
                 let member = Some(reply.into_inner()).filter(|member| member.raft_id == id)?;

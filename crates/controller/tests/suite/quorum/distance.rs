@@ -1,26 +1,33 @@
 //! Controllers that are far apart, or connected by a slow link.
 
 use std::net::SocketAddr;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use raftsman_controller::{ControllerConfig, Voter};
+use raftsman_metadata::features::{self, RAFTSMAN_METADATA_VERSION};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-use crate::quorum::brokers::{create_topic, create_topic_of, register, session};
+use crate::quorum::brokers::{create_topic, create_topic_of, register, session, watch};
 use crate::quorum::cluster::{LIMIT, Quorum};
 
 #[derive(Clone, Copy)]
 struct Link {
     one_way: Duration,
     per_byte: Duration,
+    /// If set, the link stalls once, after the first request that names the cluster. Holds the end of the stall.
+    stall: Option<&'static OnceLock<Instant>>,
 }
 
-const LONG: Link = Link { one_way: Duration::from_millis(120), per_byte: Duration::ZERO };
+const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
+const STALL: Duration = Duration::from_secs(3);
+const DIRECT: Link = Link { one_way: Duration::ZERO, per_byte: Duration::ZERO, stall: None };
+const LONG: Link = Link { one_way: Duration::from_millis(120), ..DIRECT };
 /// 500 KB a second.
-const SLOW: Link = Link { one_way: Duration::ZERO, per_byte: Duration::from_micros(2) };
+const SLOW: Link = Link { per_byte: Duration::from_micros(2), ..DIRECT };
 
 /// A proxy to a node that delays all bytes. Connections are refused once it is dropped.
 struct FarAway {
@@ -41,7 +48,7 @@ impl FarAway {
                     // The connection ends when either direction does.
                     tokio::select! {
                         () = carry(from_near, to_far, link) => {}
-                        () = carry(from_far, to_near, link) => {}
+                        () = carry(from_far, to_near, Link { stall: None, ..link }) => {}
                     }
                 });
             }
@@ -69,6 +76,13 @@ async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin
     let write = async move {
         while let Some((due, bytes)) = receiver.recv().await {
             tokio::time::sleep_until(due.max(tokio::time::Instant::now() + link.per_byte * bytes.len() as u32)).await;
+            if let Some(stall) = link.stall {
+                if let Some(end) = stall.get() {
+                    tokio::time::sleep_until((*end).into()).await;
+                } else if String::from_utf8_lossy(&bytes).contains(CLUSTER_ID) {
+                    stall.get_or_init(|| Instant::now() + STALL);
+                }
+            }
             if to.write_all(&bytes).await.is_err() {
                 return;
             }
@@ -78,9 +92,9 @@ async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin
 }
 
 /// Three controllers, and a proxy for each.
-async fn far_apart(quorum: &mut Quorum, link: Link) -> Vec<Option<FarAway>> {
+async fn far_apart(quorum: &mut Quorum, links: [Link; 3]) -> Vec<Option<FarAway>> {
     let mut ways = Vec::new();
-    for node in &quorum.nodes {
+    for (node, link) in quorum.nodes.iter().zip(links) {
         ways.push(Some(FarAway::to(format!("{}:{}", node.host, node.port).parse().unwrap(), link).await));
     }
     let voters: Vec<Voter> = quorum
@@ -90,7 +104,11 @@ async fn far_apart(quorum: &mut Quorum, link: Link) -> Vec<Option<FarAway>> {
         .map(|(node, way)| Voter { node_id: node.id, host: way.address.ip().to_string(), port: way.address.port() })
         .collect();
     for index in 0..quorum.nodes.len() {
-        let config = ControllerConfig { voters: voters.clone(), ..quorum.config(index) };
+        let config = ControllerConfig {
+            voters: voters.clone(),
+            cluster_id: Some(CLUSTER_ID.to_owned()),
+            ..quorum.config(index)
+        };
         quorum.nodes[index].try_start(config).unwrap();
     }
     ways
@@ -101,7 +119,7 @@ async fn controllers_far_apart_commit_and_replace_a_dead_one() {
     let mut quorum = Quorum::of(3);
     // A slow disk must not cause an election.
     (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (1_000, 1_500);
-    let mut ways = far_apart(&mut quorum, LONG).await;
+    let mut ways = far_apart(&mut quorum, [LONG; 3]).await;
     let active = tokio::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
     let mut client = quorum.nodes[active].client().await;
     let epoch = register(&mut client, 1).await;
@@ -129,11 +147,23 @@ async fn controllers_far_apart_commit_and_replace_a_dead_one() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_entry_that_takes_several_heartbeat_intervals_on_the_link_is_committed() {
     let mut quorum = Quorum::patient(3);
-    let _ways = far_apart(&mut quorum, SLOW).await;
+    let _ways = far_apart(&mut quorum, [SLOW; 3]).await;
     let active = tokio::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
     let mut client = quorum.nodes[active].client().await;
     let epoch = register(&mut client, 1).await;
     let mut broker = session(&mut client, 1, epoch).await;
     broker.until_unfenced().await;
     create_topic_of(&mut client, 1, epoch, "large", 3000).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_voter_that_stalls_during_formation_does_not_lower_the_metadata_level() {
+    static STALL_END: OnceLock<Instant> = OnceLock::new();
+    let mut quorum = Quorum::patient(3);
+    let _ways = far_apart(&mut quorum, [DIRECT, DIRECT, Link { stall: Some(&STALL_END), ..DIRECT }]).await;
+    let mut client = quorum.nodes[quorum.until_whole().await].client().await;
+    let image = watch(&mut client, |image| image.cluster_id.is_some()).await;
+    assert!(STALL_END.get().is_some());
+    let supported = features::levels(&features::supported(), RAFTSMAN_METADATA_VERSION);
+    assert_eq!(image.feature_level(RAFTSMAN_METADATA_VERSION), *supported.end());
 }
