@@ -271,8 +271,16 @@ fn a_cluster_waits_for_earlier_clusters_to_start() {
     let (mut command, home) = isolated("--nodes 1");
     let cores = std::thread::available_parallelism().unwrap().get();
     let earlier: Vec<_> = (0..cores + 20).map(|n| home.path().join(format!("raftsman-temporary-00{n}"))).collect();
+    let mut locks = Vec::new();
     for directory in &earlier {
         fs::create_dir(directory).unwrap();
+        let path = directory.join(".janitor.lock");
+        fs::write(&path, directory.file_name().unwrap().as_encoded_bytes()).unwrap();
+        let lock = fs::File::open(path).unwrap();
+        lock.lock().unwrap();
+        locks.push(lock);
+        // A directory without a janitor is not in the queue.
+        fs::create_dir(directory.with_extension("stale")).unwrap();
     }
     let waiting = std::thread::spawn(move || TemporaryCluster::start(&mut command));
     // Meanwhile, a larger cluster in another TMPDIR starts and ends.

@@ -111,24 +111,24 @@ fn parent_directory() -> io::Result<PathBuf> {
     Ok(parent)
 }
 
-/// The directories of this user's temporary clusters, oldest first. Omits those that cannot be read.
+/// The directories of this user's temporary clusters, oldest first. Omits those that cannot be
+/// read, and those that no janitor has marked, such as a copy under another name.
 pub fn cluster_directories(parent: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
     let own = entries.filter(|entry| {
         entry.file_name().to_string_lossy().starts_with(PREFIX)
             && entry.metadata().is_ok_and(|it| it.is_dir() && it.uid() == geteuid().as_raw())
+            && fs::read_to_string(entry.path().join(LOCK_FILE)).is_ok_and(|name| entry.file_name() == *name)
     });
     let mut directories: Vec<PathBuf> = own.map(|entry| entry.path()).collect();
     directories.sort();
     directories
 }
 
-/// Removes the directories whose janitor was killed. A copy under another name is kept.
+/// Removes the directories whose janitor was killed.
 fn remove_abandoned(parent: &Path) {
     for directory in cluster_directories(parent) {
-        let lock = directory.join(LOCK_FILE);
-        if fs::read_to_string(&lock).is_ok_and(|name| parent.join(name) == directory)
-            && let Ok(lock) = File::open(&lock)
+        if let Ok(lock) = File::open(directory.join(LOCK_FILE))
             && lock.try_lock().is_ok()
             && let Err(error) = remove(&directory)
         {
