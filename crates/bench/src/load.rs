@@ -36,7 +36,8 @@ impl BulkLoad<'_> {
 
     /// Writes large batches, and reads them back.
     pub fn write_and_read(&self) -> Result<[Cost; 2]> {
-        Ok([self.write_large_batches()?, self.run(python("bench/consume.py"), &[])?.0])
+        // By default, librdkafka pauses for a second whenever the broker has filled its queue.
+        Ok([self.write_large_batches()?, self.run(python("bench/consume.py"), &["fetch.queue.backoff.ms=10"])?.0])
     }
 
     pub fn write_and_read_with_java(&self) -> Result<[Cost; 2]> {
