@@ -67,7 +67,7 @@ fn damaged_metadata_and_wrong_directories_are_named() {
     let properties = fs::read_to_string(node.data().join("meta.properties")).unwrap();
     let of_zookeeper = properties.replace("version=1", "version=0").replace("node.id", "broker.id");
     fs::write(node.data().join("meta.properties"), of_zookeeper).unwrap();
-    assert_refused(node, &["ZooKeeper", "KRaft", "MirrorMaker 2"]);
+    assert_refused(node, &["ZooKeeper", "KRaft", "raftsman link", "MirrorMaker 2"]);
 
     // Kafka's migration to KRaft leaves that file as it is.
     fs::rename(&elsewhere, &folder).unwrap();

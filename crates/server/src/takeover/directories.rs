@@ -155,7 +155,8 @@ impl NodeDirectories {
             true => format!(
                 "data directory {path} belongs to a Kafka with ZooKeeper, which has the metadata; nothing was changed. Migrate \
                  that cluster to KRaft with Kafka 3.9 and take it over then, or give this node empty directories and copy with \
-                 MirrorMaker 2 (docs/moving-from-kafka.md). If it has migrated, set Kafka's metadata.log.dir"
+                 `raftsman link` or MirrorMaker 2 (docs/moving-from-kafka.md). If it has migrated, set \
+                 Kafka's metadata.log.dir"
             ),
             false => format!(
                 "data directory {path} has Kafka's records, but {expected} has no metadata log; nothing was changed: set \
