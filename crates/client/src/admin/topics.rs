@@ -71,7 +71,7 @@ impl Client {
             configs: topic.configs.iter().map(config).collect(),
         };
         let request = CreateTopicsRequest { topics: vec![creatable], timeout_ms: self.timeout_ms(), validate_only };
-        self.within_quota(|| async {
+        self.until_accepted(|| async {
             let answer = self.ask_any(&request, CREATE_TOPICS_VERSION, "creating a topic").await?;
             let result = answer.topics.first().ok_or_else(|| self.silent("CreateTopics"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("creating topic {}", topic.name))
@@ -96,7 +96,7 @@ impl Client {
                 ..Default::default()
             },
         };
-        self.within_quota(|| async {
+        self.until_accepted(|| async {
             let answer = connection.request(&request, version).await?;
             let result = answer.responses.first().ok_or_else(|| self.silent("DeleteTopics"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("deleting topic {name}"))
@@ -128,7 +128,7 @@ impl Client {
         let topic = CreatePartitionsTopic { name: Str::copy_from(name), count, assignments };
         let request =
             CreatePartitionsRequest { topics: vec![topic], timeout_ms: self.timeout_ms(), validate_only: false };
-        self.within_quota(|| async {
+        self.until_accepted(|| async {
             let answer = self.any_connection().await?.request(&request, CREATE_PARTITIONS_VERSION).await?;
             let result = answer.results.first().ok_or_else(|| self.silent("CreatePartitions"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("adding partitions to topic {name}"))
@@ -137,14 +137,19 @@ impl Client {
     }
 
     /// Repeats a call while `controller_mutation_rate` refuses it, until the API timeout is over.
-    async fn within_quota<F: Future<Output = Result<(), ClientError>>>(
+    ///
+    /// Also retries on the next broker after `NOT_CONTROLLER`: with ZooKeeper, brokers do not forward requests.
+    async fn until_accepted<F: Future<Output = Result<(), ClientError>>>(
         &self,
         call: impl Fn() -> F,
     ) -> Result<(), ClientError> {
         let mut retry = Retry::new(self.options(), self.options().api_timeout);
         loop {
             match call().await {
-                Err(error) if error.code() == Some(ErrorCode::ThrottlingQuotaExceeded) && !retry.is_over() => {
+                Err(error)
+                    if matches!(error.code(), Some(ErrorCode::ThrottlingQuotaExceeded | ErrorCode::NotController))
+                        && !retry.is_over() =>
+                {
                     retry.pause(|| error.to_string()).await?;
                 }
                 done => return done,
@@ -202,4 +207,20 @@ impl Client {
 
 fn config((name, value): (&String, &String)) -> CreatableTopicConfig {
     CreatableTopicConfig { name: Str::copy_from(name), value: Some(Str::copy_from(value)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_topic_change_is_retried_until_the_controller_decides() {
+        let client = Client::unconnected("127.0.0.1:1", crate::ClientOptions::default()).unwrap();
+        let codes = [ErrorCode::NotController, ErrorCode::ThrottlingQuotaExceeded, ErrorCode::TopicAlreadyExists];
+        let codes = RefCell::new(codes.into_iter());
+        let respond = || std::future::ready(check(codes.borrow_mut().next().unwrap().code(), None, String::new));
+        assert_eq!(client.until_accepted(respond).await.unwrap_err().code(), Some(ErrorCode::TopicAlreadyExists));
+    }
 }
