@@ -43,6 +43,20 @@ fn kafka_3_9_with_zookeeper() {
         node.set("zookeeper.connection.timeout.ms", "120000");
         node.write_settings_file();
     }
+    source.start_nodes();
+    // Only the controller accepts these requests. Each round begins at the next broker.
+    for first in 0..source.nodes.len() {
+        let name = format!("deleted-{first}");
+        source.tools().create_topic(&name, 1, 1);
+        Side(source.access())
+            .call(async |client| {
+                for _ in 0..first {
+                    client.any_connection().await?;
+                }
+                client.delete_topic(&name).await
+            })
+            .expect("the client finds the controller");
+    }
     migrate(source);
 }
 

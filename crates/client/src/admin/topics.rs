@@ -84,19 +84,19 @@ impl Client {
     /// # Errors
     /// The broker's refusal, such as `UNKNOWN_TOPIC_OR_PARTITION`, or no server answered.
     pub async fn delete_topic(&self, name: &str) -> Result<(), ClientError> {
-        let topic = DeleteTopicState { name: Some(Str::copy_from(name)), topic_id: Uuid::ZERO };
-        // The form of the request depends on the negotiated version.
-        let connection = self.any_connection().await?;
-        let version = connection.version_of::<DeleteTopicsRequest>(DELETE_TOPICS_VERSION)?;
-        let request = match version {
-            6.. => DeleteTopicsRequest { topics: vec![topic], timeout_ms: self.timeout_ms(), ..Default::default() },
-            _ => DeleteTopicsRequest {
-                topic_names: vec![Str::copy_from(name)],
-                timeout_ms: self.timeout_ms(),
-                ..Default::default()
-            },
-        };
         self.until_accepted(|| async {
+            let topic = DeleteTopicState { name: Some(Str::copy_from(name)), topic_id: Uuid::ZERO };
+            // The form of the request depends on the negotiated version.
+            let connection = self.any_connection().await?;
+            let version = connection.version_of::<DeleteTopicsRequest>(DELETE_TOPICS_VERSION)?;
+            let request = match version {
+                6.. => DeleteTopicsRequest { topics: vec![topic], timeout_ms: self.timeout_ms(), ..Default::default() },
+                _ => DeleteTopicsRequest {
+                    topic_names: vec![Str::copy_from(name)],
+                    timeout_ms: self.timeout_ms(),
+                    ..Default::default()
+                },
+            };
             let answer = connection.request(&request, version).await?;
             let result = answer.responses.first().ok_or_else(|| self.silent("DeleteTopics"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("deleting topic {name}"))

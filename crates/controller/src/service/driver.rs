@@ -180,8 +180,8 @@ impl Driver {
             async { while quorum.feed().image().cluster_id.is_none() && versions.changed().await.is_ok() {} };
         let surveyed = futures::future::join(quorum.survey_controllers(), quorum.survey_initial_users());
         let (controllers, initial_users) = tokio::select! {
-                    responses = surveyed => responses,
-                    () = replayed => return,
+            responses = surveyed => responses,
+            () = replayed => return,
         };
         self.step(Event::ControllersSurveyed(controllers));
         if let Some(actor) = &mut self.actor {
