@@ -206,10 +206,17 @@ impl Side {
 
     pub fn delete_records(&self, topic: &str, before: i64) {
         let at = at(topic, 0);
-        let deleted = self.call(async |client| {
-            client.delete_records(&[(at.clone(), before)].into()).await.remove(&at).expect("a result")
+        wait_until("records to be deleted", PATIENCE, || {
+            let deleted = self.call(async |client| {
+                client.delete_records(&[(at.clone(), before)].into()).await.remove(&at).expect("a result")
+            });
+            match deleted {
+                Ok(_) => true,
+                // Kafka can time out this request after a broker has restarted.
+                Err(error) if error.code() == Some(raftsman_types::ErrorCode::RequestTimedOut) => false,
+                Err(error) => panic!("{error}"),
+            }
         });
-        deleted.expect("records can be deleted");
     }
 
     /// Overwrites a key of partition 0 until compaction has left a gap after the current end.
