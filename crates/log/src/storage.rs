@@ -1,9 +1,15 @@
+use std::cell::Cell;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::cold_read::{FileReader, MissingBytes};
+use crate::cold_read::{ColdRead, FileReader, MissingBytes};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, FileSystem};
+
+thread_local! {
+    /// An empty value that is reused, so that a read from the page cache does not allocate one.
+    static SPARE_MISSING: Cell<Option<Arc<MissingBytes>>> = const { Cell::new(None) };
+}
 
 /// The file system and directory of one log. Cheap to clone, so that a flush can run without the
 /// log.
@@ -21,10 +27,21 @@ impl LogStorage {
         LogStorage { fs, directory: directory.into(), missing: None }
     }
 
-    /// A copy whose readers return only what is already in memory.
-    pub(crate) fn in_memory(&self) -> (LogStorage, Arc<MissingBytes>) {
-        let missing = Arc::new(MissingBytes::new());
-        (LogStorage { missing: Some(Arc::clone(&missing)), ..self.clone() }, missing)
+    /// Runs `read` with readers that return only what is already in memory. If any bytes are missing,
+    /// its outcome is meaningless, and the first missing range is returned instead.
+    pub(crate) fn without_waiting<T, E>(
+        &self,
+        read: impl FnOnce(&LogStorage) -> Result<T, E>,
+    ) -> Result<Result<T, ColdRead>, E> {
+        let missing = SPARE_MISSING.take().unwrap_or_default();
+        let outcome = read(&LogStorage { missing: Some(Arc::clone(&missing)), ..self.clone() });
+        // A reader that outlives the call could still record a miss.
+        let is_unshared = Arc::strong_count(&missing) == 1;
+        if let Some(cold) = missing.get() {
+            return Ok(Err(cold.clone()));
+        }
+        SPARE_MISSING.set(is_unshared.then_some(missing));
+        outcome.map(Ok)
     }
 
     /// Makes sure that an operation of several steps will be able to open its files. Call it before
@@ -33,7 +50,7 @@ impl LogStorage {
         self.fs.reserve_files(&self.directory).context("open", &self.directory)
     }
 
-    /// Wraps a file for reading: restricted to memory if this is a copy from `in_memory`.
+    /// Wraps a file for reading: restricted to memory within `without_waiting`.
     pub(crate) fn reader(&self, file: Arc<dyn File>) -> FileReader {
         FileReader { file, missing: self.missing.clone() }
     }

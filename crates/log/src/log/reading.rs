@@ -110,13 +110,7 @@ impl Log {
         if reading.is_over || self.read_cached(from, &mut reading) {
             return Ok(Ok(reading.data));
         }
-        let (storage, missing) = self.storage.in_memory();
-        let outcome = self.read_segments(&storage, from, &mut reading);
-        // The result of a read with missing bytes is meaningless.
-        match missing.get() {
-            Some(cold) => Ok(Err(cold.clone())),
-            None => outcome.map(|()| Ok(reading.data)),
-        }
+        self.storage.without_waiting(|storage| self.read_segments(storage, from, &mut reading).map(|()| reading.data))
     }
 
     /// Reads even if the log is offline. For checking invariants, not for serving data.

@@ -39,13 +39,7 @@ impl Log {
     /// As for [`Log::time_of`].
     pub fn time_of_without_waiting(&self, offset: Offset) -> Result<Result<Option<i64>, ColdRead>, ReadError> {
         self.check_online()?;
-        let (storage, missing) = self.storage.in_memory();
-        let found = self.find_time(&storage, offset);
-        // The result of a read with missing bytes is meaningless.
-        match missing.get() {
-            Some(cold) => Ok(Err(cold.clone())),
-            None => found.map(Ok),
-        }
+        self.storage.without_waiting(|storage| self.find_time(storage, offset))
     }
 
     fn find_time(&self, storage: &LogStorage, offset: Offset) -> Result<Option<i64>, ReadError> {

@@ -79,13 +79,7 @@ impl Log {
         timestamp: i64,
     ) -> Result<Result<Option<TimestampLookup>, ColdRead>, ReadError> {
         self.check_online()?;
-        let (storage, missing) = self.storage.in_memory();
-        let outcome = self.begin_lookup(&storage, timestamp, None);
-        // The result of a read with missing bytes is meaningless.
-        match missing.get() {
-            Some(cold) => Ok(Err(cold.clone())),
-            None => outcome.map(Ok),
-        }
+        self.storage.without_waiting(|storage| self.begin_lookup(storage, timestamp, None))
     }
 
     /// Whether the result of a lookup, or its error, is still valid: the log was not truncated

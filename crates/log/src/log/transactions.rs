@@ -58,13 +58,7 @@ impl Log {
         upto: Offset,
     ) -> Result<Result<Vec<AbortedTransaction>, ColdRead>, ReadError> {
         self.check_online()?;
-        let (storage, missing) = self.storage.in_memory();
-        let outcome = self.find_aborted_transactions(&storage, from, upto);
-        // The result of a read with missing bytes is meaningless.
-        match missing.get() {
-            Some(cold) => Ok(Err(cold.clone())),
-            None => Ok(Ok(outcome?)),
-        }
+        Ok(self.storage.without_waiting(|storage| self.find_aborted_transactions(storage, from, upto))?)
     }
 
     fn find_aborted_transactions(

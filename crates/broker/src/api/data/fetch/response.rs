@@ -28,13 +28,15 @@ pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, answers: PartitionRea
         });
     }
     let mut responses: Vec<FetchableTopicResponse> = Vec::new();
+    // Most fetches have one topic, so the first topic gets capacity for all partitions.
+    let mut capacity = answers.len();
     for (number, answer) in answers {
         let is_new = partitions.tell(number, &answer.result) || answer.nearest.is_some();
         let Some(wanted) = partitions.get(number).filter(|_| is_new || !is_incremental) else { continue };
         let data = partition_data(wanted.partition.partition, answer, &mut hints);
         match responses.last_mut() {
             Some(last) if is_of(last, &wanted.topic) => last.partitions.push(data),
-            _ => responses.push(of(&wanted.topic, data)),
+            _ => responses.push(of(&wanted.topic, data, std::mem::replace(&mut capacity, 1))),
         }
     }
     let node_endpoints = hints
@@ -75,8 +77,9 @@ fn is_of(response: &FetchableTopicResponse, topic: &TopicKey) -> bool {
     }
 }
 
-fn of(topic: &TopicKey, data: PartitionData) -> FetchableTopicResponse {
-    let mut response = FetchableTopicResponse { partitions: vec![data], ..Default::default() };
+fn of(topic: &TopicKey, data: PartitionData, capacity: usize) -> FetchableTopicResponse {
+    let mut response = FetchableTopicResponse { partitions: Vec::with_capacity(capacity), ..Default::default() };
+    response.partitions.push(data);
     match topic {
         TopicKey::Id(id) => response.topic_id = id.0,
         TopicKey::Name(name) => response.topic = name.clone(),
