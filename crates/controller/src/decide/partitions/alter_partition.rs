@@ -3,12 +3,10 @@
 
 use std::sync::Arc;
 
-use raftsman_metadata::{
-    BrokerRegistration, BrokerState, MetadataImage, MetadataRecord, PartitionChange, PartitionImage, RecoveryState,
-};
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, LeaderEpoch, PartitionEpoch, TopicIdPartition};
+use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange, PartitionImage, RecoveryState};
+use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, PartitionEpoch, TopicIdPartition};
 
-use super::election::{Election, Target, change_between, directory_of};
+use super::election::{Election, Target, change_between, is_directory_offline};
 use super::reassignment::completed;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 
@@ -170,16 +168,4 @@ fn check_members(
         })
     };
     if members.iter().all(is_eligible) { Ok(()) } else { Err(ErrorCode::IneligibleReplica) }
-}
-
-/// Whether a broker has reported that the directory with its replica of a partition went offline.
-pub(super) fn is_directory_offline(
-    context: &DecisionContext<'_>,
-    broker: &BrokerRegistration,
-    partition: &PartitionImage,
-) -> bool {
-    let is_offline = |directory: &DirectoryId| (context.is_offline)(broker.id, *directory);
-    // The broker may not have reported the replica's directory yet.
-    let all_offline = !broker.directories.is_empty() && broker.directories.iter().all(is_offline);
-    all_offline || directory_of(partition, broker.id).is_some_and(|directory| is_offline(&directory))
 }

@@ -11,9 +11,8 @@ use raftsman_metadata::{
 };
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode, PartitionEpoch, TopicId, TopicIdPartition, WallTime};
 
-use super::alter_partition::is_directory_offline;
 use super::assignment::{MAX_PARTITIONS_PER_REQUEST, check_limits};
-use super::election::{Election, Target, directory_of, without};
+use super::election::{Election, Target, directory_of, is_directory_offline, without};
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, refusal};
 
 /// Beyond these numbers the oldest deleted topics expire early.

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use raftsman_metadata::{
-    BrokerState, Durability, MetadataImage, PartitionChange, PartitionImage, RecoveryState, TopicImage, features,
+    BrokerRegistration, BrokerState, Durability, MetadataImage, PartitionChange, PartitionImage, RecoveryState,
+    TopicImage, features,
 };
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 
@@ -148,7 +149,12 @@ impl Election<'_> {
     /// leave both when the directory fails.
     fn reaches(&self, partition: &PartitionImage, id: BrokerId) -> bool {
         let directory = directory_of(partition, id).unwrap_or(DirectoryId::ZERO);
-        self.draft.image().broker(id).is_none_or(|broker| broker.reaches(directory))
+        self.draft.image().broker(id).is_none_or(|broker| broker.reaches(directory)) && !self.has_failed(partition, id)
+    }
+
+    /// Whether the replica's directory has failed since its broker registered. Only heartbeats report that.
+    fn has_failed(&self, partition: &PartitionImage, id: BrokerId) -> bool {
+        self.draft.image().broker(id).is_some_and(|broker| is_directory_offline(self.context, broker, partition))
     }
 
     /// A replica that would start empty. Unless an operator `is_asking`, it is elected only if no other
@@ -158,7 +164,8 @@ impl Election<'_> {
         let is_missing = |id: &BrokerId| is_in_missing_directory(image, partition, *id);
         let is_last_resort =
             is_asking || partition.replicas.iter().all(|id| is_missing(id) || image.broker(*id).is_none());
-        partition.replicas.iter().copied().find(|id| is_last_resort && is_missing(id) && (self.acceptable)(*id))
+        let can_serve = |id: BrokerId| (self.acceptable)(id) && !self.has_failed(partition, id);
+        partition.replicas.iter().copied().find(|id| is_last_resort && is_missing(id) && can_serve(*id))
     }
 
     /// Once a partition has a leader, replicas whose directories are missing are created again.
@@ -252,6 +259,18 @@ pub(in crate::decide) fn is_in_missing_directory(
 ) -> bool {
     let known = image.broker(id).zip(directory_of(partition, id));
     known.is_some_and(|(broker, directory)| broker.offline_directories.is_empty() && !broker.reaches(directory))
+}
+
+/// Whether a broker has reported that the directory with its replica of a partition went offline.
+pub(super) fn is_directory_offline(
+    context: &DecisionContext<'_>,
+    broker: &BrokerRegistration,
+    partition: &PartitionImage,
+) -> bool {
+    let is_offline = |directory: &DirectoryId| (context.is_offline)(broker.id, *directory);
+    // The broker may not have reported the replica's directory yet.
+    let all_offline = !broker.directories.is_empty() && broker.directories.iter().all(is_offline);
+    all_offline || directory_of(partition, broker.id).is_some_and(|directory| is_offline(&directory))
 }
 
 /// The directory of a new replica on a broker with these directories. Zero if the broker has a choice.
