@@ -41,7 +41,8 @@ pub(crate) fn records_of(at: TopicIdPartition, chunks: &[Bytes]) -> Result<BTree
 }
 
 /// Checks a range of a compacted log. It must hold only committed records, unchanged, and may
-/// lack only tombstones and records that a newer one of their key replaces.
+/// lack only tombstones and records that a newer one of their key replaces. A key whose newest
+/// record is a tombstone must not end with a value.
 pub(crate) fn check(
     holder: impl Display,
     at: TopicIdPartition,
@@ -58,12 +59,23 @@ pub(crate) fn check(
             return broken(format!("has {own:?} where {committed:?} is committed"));
         }
     }
+    let mut held_values = BTreeMap::new();
     for (offset, committed) in truth.keyed.range(from..upto.max(from)) {
         match held.get(offset) {
             Some(own) if own == committed => {}
             Some(own) => return broken(format!("has {own:?} at {offset} where {committed:?} is committed")),
             None if truth.may_be_compacted_away(*offset) => {}
             None => return broken(format!("lacks {committed:?} at {offset}, the newest of its key")),
+        }
+        if truth.aborted.contains(offset) {
+            continue;
+        }
+        if held.contains_key(offset) {
+            held_values.insert(&committed.key, committed.value.as_ref().and(Some(offset)));
+        } else if let Some(Some(older)) = held_values.get(&committed.key)
+            && committed.key.as_ref().and_then(|key| truth.newest.get(key)) == Some(offset)
+        {
+            return broken(format!("lacks the tombstone at {offset}, but has the deleted value at {older}"));
         }
     }
     Ok(())
@@ -127,6 +139,17 @@ mod tests {
         let records = [("a", Some("1")), ("b", Some("2")), ("a", Some("3"))];
         assert_eq!(judged(&records, &[0, 2]).expect_err("b is gone").rule, RULE);
         assert_eq!(judged(&records, &[0, 1]).expect_err("a's newest is gone").rule, RULE);
+    }
+
+    #[test]
+    fn a_deleted_value_must_not_outlast_its_tombstone() {
+        let records = [("a", Some("1")), ("a", Some("2")), ("a", None), ("b", Some("3"))];
+        assert_eq!(judged(&records, &[0, 2, 3]), Ok(()));
+        for kept in [[0, 3], [1, 3]] {
+            assert_eq!(judged(&records, &kept).expect_err("a is visible again").rule, RULE);
+        }
+        // A lagging follower never receives a tombstone that a newer value has replaced.
+        assert_eq!(judged(&[("a", Some("1")), ("a", None), ("a", Some("2"))], &[0, 2]), Ok(()));
     }
 
     #[test]

@@ -42,11 +42,11 @@ pub(crate) struct PartitionTruth {
     pub(crate) keyed: BTreeMap<Offset, KeyedRecord>,
     /// In a compacted topic, the offset of each key's newest record outside of open and aborted
     /// transactions.
-    newest: BTreeMap<Bytes, Offset>,
+    pub(super) newest: BTreeMap<Bytes, Offset>,
     /// Keys and offsets of the records in open transactions.
     pending: BTreeMap<ProducerId, Vec<(Bytes, Offset)>>,
     /// Records of aborted transactions.
-    aborted: BTreeSet<Offset>,
+    pub(super) aborted: BTreeSet<Offset>,
 }
 
 /// The bytes that identify a record: its value, or for a tombstone a header.
