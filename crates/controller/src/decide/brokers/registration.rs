@@ -233,7 +233,7 @@ fn withdraw_replicas(
         let Some(before) = topic.partition(partition) else { continue };
         let at = TopicIdPartition { topic_id: topic.id, partition };
         let replica_state = replica_state(request, &losses, at, present, before, is_from_kafka);
-        let mut wanted = Target { isr: without(&before.isr, id), ..Target::default() };
+        let mut wanted = Target { isr: without(&before.isr, id), registering: Some(id), ..Target::default() };
         match replica_state {
             ReplicaState::Kept => {}
             ReplicaState::Unsure | ReplicaState::Detached => wanted.unsure.push(id),

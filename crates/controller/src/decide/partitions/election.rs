@@ -18,6 +18,8 @@ pub(in crate::decide) struct Target {
     pub unsure: Vec<BrokerId>,
     /// Replicas that are known to lack records. They do not count as last known leader either.
     pub lost: Vec<BrokerId>,
+    /// The broker whose registration causes this election.
+    pub registering: Option<BrokerId>,
     /// The preferred choice of leader.
     pub leader: Option<BrokerId>,
     /// Whether any replica may lead if none has all records, whatever the topic's settings say.
@@ -106,7 +108,14 @@ impl Election<'_> {
         let unclean = wanted.unclean || (is_allowed && !is_awaited);
         let can_serve = |id: BrokerId| (self.acceptable)(id) && self.reaches(before, id);
         let last_resort = last_known.filter(|id| can_serve(*id) && after.elr.is_empty());
-        let anyone = || before.replicas.iter().copied().find(|id| unclean && can_serve(*id));
+        // A replica that a reassignment adds may be empty, and its election can complete the
+        // reassignment, which deletes the original replicas.
+        let is_added = |id: &BrokerId| before.adding_replicas.contains(id);
+        let skips_added = !wanted.unclean
+            && before.leader.is_none()
+            && after.elr.iter().chain(&last_known).any(|id| self.may_recover(before, *id, wanted));
+        let is_candidate = |id: &BrokerId| unclean && can_serve(*id) && !(skips_added && is_added(id));
+        let anyone = || before.replicas.iter().copied().filter(is_candidate).min_by_key(is_added);
         let empty = || self.empty_candidate(before, wanted.unclean).filter(|_| unclean);
         if let Some(leader) = last_resort.or_else(anyone).or_else(empty) {
             after.elr.clear();
@@ -125,6 +134,13 @@ impl Election<'_> {
         let Some((origin, broker)) = image.origin.zip(image.broker(id)) else { return false };
         let is_starting = broker.state == BrokerState::Fenced && (self.context.liveness)(id) != Liveness::Gone;
         origin.is_source_of(broker) || is_starting
+    }
+
+    /// Whether a replica's broker is running or starting, and its directory is not known to be missing.
+    fn may_recover(&self, partition: &PartitionImage, id: BrokerId, wanted: &Target) -> bool {
+        let image = self.draft.image();
+        let is_running = image.is_active(id) || (self.context.liveness)(id) != Liveness::Gone;
+        wanted.registering == Some(id) || (is_running && !is_in_missing_directory(image, partition, id))
     }
 
     /// The best candidate to take over. The candidates come in the order of the assignment. One

@@ -91,6 +91,7 @@ fn check(case: &Case<'_>) {
     let draft = Draft::new(&image);
     let election = Election { context: &context, draft: &draft, acceptable: &|broker| fit.contains(&broker) };
     let wanted = Target {
+        registering: None,
         isr: ids(case.isr),
         unsure: ids(case.unsure),
         lost: ids(case.lost),
