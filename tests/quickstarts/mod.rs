@@ -1,4 +1,4 @@
-//! Runs the commands that the README and the quick starts tell people to type, as they are written
+//! Runs the commands that the README and the quick start tell people to type, as they are written
 //! there.
 
 pub mod document;
@@ -71,14 +71,8 @@ fn the_readme_installs_a_program() {
 
 #[test]
 #[ignore = "needs Python and network namespaces"]
-fn a_node_of_the_local_cluster_can_be_killed() {
-    follow("docs/quickstarts/local-cluster.md");
-}
-
-#[test]
-#[ignore = "needs Python and network namespaces"]
-fn one_node_is_enough() {
-    follow("docs/quickstarts/one-node.md");
+fn the_quick_start_is_true() {
+    follow("docs/README.md");
 }
 
 #[test]
@@ -109,10 +103,4 @@ fn riders_get_receipts() {
 #[ignore = "needs Python and network namespaces"]
 fn people_are_invented() {
     follow("examples/people/README.md");
-}
-
-#[test]
-#[ignore = "needs Python and network namespaces"]
-fn a_consumer_group_in_python_reads_what_was_written() {
-    follow("docs/quickstarts/python.md");
 }
