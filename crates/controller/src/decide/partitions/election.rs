@@ -80,51 +80,72 @@ impl Election<'_> {
         before.replicas.iter().filter(|id| was_sure(id) && !isr.contains(id) && !is_unsure(id)).copied().collect()
     }
 
+    /// Tries the stages in order: ISR, ELR, last known leader, unclean election.
     fn elect(&self, topic: &TopicImage, before: &PartitionImage, after: &mut PartitionImage, wanted: &Target) {
-        let from_isr = |id: &BrokerId| after.isr.contains(id) && (self.acceptable)(*id);
-        let mut stays = wanted.leader.into_iter().chain(before.leader);
-        let leader = stays.find(from_isr).or_else(|| self.successor(before.replicas.iter().copied().filter(from_isr)));
-        if let Some(leader) = leader {
-            after.leader = Some(leader);
+        after.leader = self.in_sync_candidate(before, &after.isr, wanted);
+        if after.leader.is_some() {
             after.last_known_leader = None;
             return;
         }
         // No member of the ISR can lead. All members have every committed record, so they become
         // eligible.
-        let waiting: Vec<BrokerId> =
+        after.elr =
             before.replicas.iter().filter(|id| after.isr.contains(id) || after.elr.contains(id)).copied().collect();
         after.isr.clear();
-        after.elr = waiting;
         // A reassignment may have taken the last leader's replica away.
         let still_has_it = |id: &BrokerId| before.has_replica(*id) && !wanted.lost.contains(id);
-        let last_known = before.leader.or(before.last_known_leader).filter(still_has_it);
-        if let Some(leader) = self.successor(after.elr.iter().copied().filter(|id| (self.acceptable)(*id))) {
+        after.last_known_leader = before.leader.or(before.last_known_leader).filter(still_has_it);
+        if let Some(leader) = self.eligible_candidate(after) {
             self.elect_alone(topic, after, leader);
             return;
         }
-        let unclean_default = self.context.settings.unclean_leader_election;
-        let is_allowed = self.draft.image().unclean_leader_election(&topic.name, unclean_default);
-        let is_awaited = before.leader.is_none() && after.elr.iter().chain(&last_known).any(|id| self.is_arriving(*id));
-        let unclean = wanted.unclean || (is_allowed && !is_awaited);
-        let can_serve = |id: BrokerId| (self.acceptable)(id) && self.reaches(before, id);
-        let last_resort = last_known.filter(|id| can_serve(*id) && after.elr.is_empty());
-        // A replica that a reassignment adds may be empty, and its election can complete the
-        // reassignment, which deletes the original replicas.
-        let is_added = |id: &BrokerId| before.adding_replicas.contains(id);
-        let skips_added = !wanted.unclean
-            && before.leader.is_none()
-            && after.elr.iter().chain(&last_known).any(|id| self.may_recover(before, *id, wanted));
-        let is_candidate = |id: &BrokerId| unclean && can_serve(*id) && !(skips_added && is_added(id));
-        let anyone = || before.replicas.iter().copied().filter(is_candidate).min_by_key(is_added);
-        let empty = || self.empty_candidate(before, wanted.unclean).filter(|_| unclean);
-        if let Some(leader) = last_resort.or_else(anyone).or_else(empty) {
+        let last_known = self.last_known_candidate(after);
+        if let Some(leader) = last_known.or_else(|| self.unclean_candidate(topic, before, after, wanted)) {
             after.elr.clear();
             self.elect_alone(topic, after, leader);
             after.recovery_state = RecoveryState::Recovering;
-            return;
         }
-        after.leader = None;
-        after.last_known_leader = last_known;
+    }
+
+    fn in_sync_candidate(&self, before: &PartitionImage, isr: &[BrokerId], wanted: &Target) -> Option<BrokerId> {
+        let is_candidate = |id: &BrokerId| isr.contains(id) && (self.acceptable)(*id);
+        let preferred = wanted.leader.into_iter().chain(before.leader).find(is_candidate);
+        preferred.or_else(|| self.successor(before.replicas.iter().copied().filter(is_candidate)))
+    }
+
+    fn eligible_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
+        self.successor(leaderless.elr.iter().copied().filter(|id| (self.acceptable)(*id)))
+    }
+
+    fn last_known_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
+        leaderless.last_known_leader.filter(|id| leaderless.elr.is_empty() && self.can_serve(leaderless, *id))
+    }
+
+    fn unclean_candidate(
+        &self,
+        topic: &TopicImage,
+        before: &PartitionImage,
+        leaderless: &PartitionImage,
+        wanted: &Target,
+    ) -> Option<BrokerId> {
+        let awaited = || leaderless.elr.iter().chain(&leaderless.last_known_leader).filter(|_| before.leader.is_none());
+        let unclean_default = self.context.settings.unclean_leader_election;
+        let is_enabled = self.draft.image().unclean_leader_election(&topic.name, unclean_default);
+        let is_allowed = wanted.unclean || (is_enabled && !awaited().any(|id| self.is_arriving(*id)));
+        if !is_allowed {
+            return None;
+        }
+        // A replica that a reassignment adds may be empty, and its election can complete the
+        // reassignment, which deletes the original replicas.
+        let is_added = |id: &BrokerId| before.adding_replicas.contains(id);
+        let skips_added = !wanted.unclean && awaited().any(|id| self.may_recover(before, *id, wanted));
+        let is_candidate = |id: &BrokerId| self.can_serve(before, *id) && !(skips_added && is_added(id));
+        let candidate = before.replicas.iter().copied().filter(is_candidate).min_by_key(is_added);
+        candidate.or_else(|| self.empty_candidate(before, wanted.unclean))
+    }
+
+    fn can_serve(&self, partition: &PartitionImage, id: BrokerId) -> bool {
+        (self.acceptable)(id) && self.reaches(partition, id)
     }
 
     /// Whether a broker of a cluster that was taken over from Kafka has yet to register, or has just
