@@ -7,7 +7,7 @@ use super::{DirectoryError, LogDirectory};
 use crate::atomic_file::remove_if_there;
 use crate::error::{IoContext, LogError};
 use crate::fs::{DanglingLink, DirectoryEntry};
-use crate::log::read_topic_id;
+use crate::log::{is_replica_file, read_topic_id};
 
 pub(super) const DELETE_SUFFIX: &str = "-delete";
 pub(super) const STRAY_SUFFIX: &str = "-stray";
@@ -177,7 +177,8 @@ impl LogDirectory {
     }
 
     /// Removes up to `files_max` files of a deleted partition, and the directory together with the
-    /// last ones. Returns whether the directory is gone.
+    /// last ones. Returns whether the directory is gone. The target of a symbolic link stays, with
+    /// every file that does not belong to the replica.
     pub fn remove_retired(&self, retired: &Path, files_max: usize) -> Result<bool, DirectoryError> {
         let entries = match self.fs.list(retired) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(true),
@@ -187,7 +188,7 @@ impl LogDirectory {
             }
             listed => listed.context("list", retired)?,
         };
-        let files: Vec<_> = entries.iter().filter(|entry| !entry.is_directory).collect();
+        let files: Vec<_> = entries.iter().filter(|entry| is_replica_file(entry)).collect();
         for file in files.iter().take(files_max) {
             remove_if_there(&*self.fs, &retired.join(&file.name))?;
         }

@@ -8,8 +8,8 @@ use raftsman_types::{Offset, TopicId, WallTime};
 use super::conversion::{Converter, SEGMENT_BYTES_MAX};
 use super::epoch_recovery::restore_epochs;
 use super::partition_files::{
-    CAP_NAME, Caps, base_offset_of, cap_path, read_caps, read_topic_id, snapshot_path, snapshots_among, topic_id_path,
-    write_caps, write_first_caps, write_topic_id,
+    CAP_NAME, Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_topic_id, snapshot_path,
+    snapshots_among, topic_id_path, write_caps, write_first_caps, write_topic_id,
 };
 use super::recovery::{LoadedSegments, Recovery, SegmentLoader};
 use super::swap_recovery::finish_swaps;
@@ -377,7 +377,7 @@ fn list_segments(
         }
         let orphan = index_of.is_some_and(|base| !segments.contains_key(&base));
         let left_over = [TEMPORARY_SUFFIX, ".deleted"].iter().any(|suffix| name.ends_with(suffix));
-        if !entry.is_directory && (orphan || left_over) {
+        if (orphan || left_over) && is_replica_file(entry) {
             remove_if_there(&*storage.fs, &storage.directory.join(name))?;
         }
     }

@@ -13,8 +13,9 @@ use std::path::{Path, PathBuf};
 use raftsman_types::{Offset, TopicId};
 
 use super::Log;
-use crate::atomic_file::{read_small, remove_if_there, write_renamed};
+use crate::atomic_file::{TEMPORARY_SUFFIX, read_small, remove_if_there, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
+use crate::epoch_file::EPOCH_FILE_NAME;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{DirectoryEntry, FileSystem};
 use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
@@ -22,11 +23,12 @@ use crate::storage::LogStorage;
 
 /// The file that limits the recovery point.
 pub(super) const CAP_NAME: &str = "recovery-point-cap";
+const TOPIC_ID_NAME: &str = "partition.metadata";
 const SNAPSHOT_SUFFIX: &str = ".snapshot";
 
 /// The topic id in a partition's directory, if there is one.
 pub(crate) fn read_topic_id(fs: &dyn FileSystem, directory: &Path) -> Result<Option<TopicId>, LogError> {
-    let path = directory.join("partition.metadata");
+    let path = directory.join(TOPIC_ID_NAME);
     let Some(bytes) = read_small(fs, &path)? else { return Ok(None) };
     if bytes.iter().all(|byte| *byte == 0) {
         // A power cut came before the log's first flush.
@@ -43,7 +45,7 @@ pub(crate) fn read_topic_id(fs: &dyn FileSystem, directory: &Path) -> Result<Opt
 }
 
 pub(super) fn topic_id_path(storage: &LogStorage) -> PathBuf {
-    storage.directory.join("partition.metadata")
+    storage.directory.join(TOPIC_ID_NAME)
 }
 
 /// Writes the topic id. The next flush has to sync it.
@@ -110,6 +112,20 @@ pub(crate) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
     let digits = name.strip_suffix(suffix)?;
     let all_digits = digits.len() == 20 && digits.bytes().all(|b| b.is_ascii_digit());
     if all_digits { digits.parse().ok() } else { None }
+}
+
+/// Whether an entry of a replica's directory is a file that Raftsman or Kafka has written. Other
+/// files are never removed by name: the directory may be the target of a symbolic link.
+pub(crate) fn is_replica_file(entry: &DirectoryEntry) -> bool {
+    let mut name = entry.name.as_str();
+    let states = [TEMPORARY_SUFFIX, ".deleted", ".cleaned", ".swap"];
+    while let Some(stem) = states.iter().find_map(|state| name.strip_suffix(state)) {
+        name = stem;
+    }
+    let suffixes = [".log", ".index", ".timeindex", ".txnindex", SNAPSHOT_SUFFIX];
+    !entry.is_directory
+        && ([TOPIC_ID_NAME, EPOCH_FILE_NAME, CAP_NAME].contains(&name)
+            || suffixes.iter().any(|suffix| base_offset_of(name, suffix).is_some()))
 }
 
 pub(super) fn snapshot_path(storage: &LogStorage, offset: Offset) -> PathBuf {

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use raftsman_types::Offset;
 
-use super::partition_files::{base_offset_of, read_snapshot};
+use super::partition_files::{base_offset_of, is_replica_file, read_snapshot};
 use crate::atomic_file::remove_if_there;
 use crate::compaction::CleanedFiles;
 use crate::error::{IoContext, LogError, StorageError};
@@ -18,7 +18,7 @@ use crate::storage::LogStorage;
 const BLOCK_BYTES: usize = 256 * 1024;
 
 fn is_unfinished(entry: &DirectoryEntry) -> bool {
-    !entry.is_directory && (entry.name.ends_with(".swap") || entry.name.ends_with(".cleaned"))
+    (entry.name.ends_with(".swap") || entry.name.ends_with(".cleaned")) && is_replica_file(entry)
 }
 
 /// Finishes announced swaps and removes incomplete ones, based on a listing of the directory. Call

@@ -103,7 +103,7 @@ fn the_index_of_another_segment_is_not_believed() {
 #[test]
 fn orphaned_indexes_and_temporary_files_are_removed() {
     let mut rig = filled();
-    let strays = ["00000000000000009999.index", "00000000000000009999.timeindex", "x.tmp"];
+    let strays = ["00000000000000009999.index", "00000000000000009999.timeindex", "partition.metadata.tmp"];
     let kafkas = ["00000000000000000000.log.deleted", "00000000000000000000.log.cleaned"];
     for stray in strays.iter().chain(&kafkas) {
         rig.replace(stray, b"stray");

@@ -52,14 +52,22 @@ fn links_are_followed_and_dangling_ones_are_errors() {
 }
 
 #[test]
-fn deleting_a_linked_partition_empties_its_target() {
+fn opening_and_deleting_a_linked_partition_removes_only_its_own_files() {
     let (_root, directory, target) = linked("t-0");
+    let unrelated = ["00000000000000000000.log.bak", "1.log", "mail.deleted", "notes.txt", "report.tmp", "vm.swap"];
+    unrelated.iter().for_each(|name| fs::write(target.join(name), "text").unwrap());
+    assert_eq!(read_all(&open(&directory, false).unwrap()).len(), 20);
+    for left_over in ["00000000000000000000.index.deleted", "leader-epoch-checkpoint.tmp"] {
+        fs::write(target.join(left_over), "").unwrap();
+    }
     directory.retire_partitions(&[directory.partition_path("t", 0)]).unwrap();
     symlink("nowhere", directory.path().join("u-0.1-delete")).unwrap();
     for retired in directory.retired_partitions().unwrap() {
         assert!(directory.remove_retired(&retired, usize::MAX).unwrap());
     }
-    assert_eq!((directory.retired_partitions().unwrap().len(), fs::read_dir(target).unwrap().count()), (0, 0));
+    assert!(directory.retired_partitions().unwrap().is_empty());
+    let left = directory.file_system().list(&target).unwrap();
+    assert_eq!(Vec::from_iter(left.into_iter().map(|entry| entry.name)), unrelated);
 }
 
 #[test]
