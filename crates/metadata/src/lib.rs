@@ -13,6 +13,7 @@ mod entry;
 pub mod features;
 mod image;
 mod link_state;
+mod log_report;
 mod name_pattern;
 mod numbered;
 mod quota;
@@ -21,6 +22,7 @@ mod record_level;
 mod replay;
 mod settings;
 mod snapshot;
+mod suspension;
 mod topic_source;
 
 pub use acl::{
@@ -30,16 +32,19 @@ pub use authorizer::{Authorizer, AuthorizerSettings};
 pub use config::{ConfigResource, ConfigResourceType, Settings};
 pub use delta::{MetadataDelta, PartitionDelta};
 pub use entry::{EntryOutcome, MetadataEntry};
+pub use image::{Activation, Ancestry, MetadataPosition};
 pub use image::{BrokerRegistration, BrokerState, Listener, MetadataImage, PartitionImage, RecoveryState, TopicImage};
-pub use image::{DelegationToken, DelegationTokens, DeletedTopic, KafkaOrigin, ScramUsers, TokenDigest};
+pub use image::{DelegationToken, DelegationTokens, DeletedTopic, Generations, KafkaOrigin, ScramUsers, TokenDigest};
 pub use image::{Link, LinkSettings, Mirror, MirrorEnd, SourceProperties};
 pub use image::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
 pub use link_state::{CopyFailure, LinkAction, LinkState, NoteKind};
+pub use log_report::{LogReport, LogSummary};
 pub use name_pattern::NamePattern;
 pub use quota::{QuotaEntity, QuotaKind, QuotaName};
 /// Part of partitions and registrations, besides being the type of a setting.
 pub use raftsman_settings::Durability;
 pub use record::{MetadataRecord, PartitionChange};
 pub use replay::BrokenInvariant;
-pub use settings::{BalancerSettings, ConfigSource, ResolvedConfig, StaticSettings, ThrottledSide};
+pub use settings::{BalancerSettings, ConfigSource, ResolvedConfig, RetentionConflict, StaticSettings, ThrottledSide};
+pub use suspension::{CLOCK_SKEW_MAX_MS, Suspension, SuspensionCause, Suspensions};
 pub use topic_source::{RestoredPartition, RestoredTopic, TopicSource};

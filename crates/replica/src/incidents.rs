@@ -50,6 +50,7 @@ pub(crate) enum Incident {
     },
     Deleted(&'static str),
     SetAside(&'static str),
+    Retained,
     InvalidSetting(String),
     Lost,
     NeverCreated,
@@ -123,8 +124,12 @@ impl Incident {
             ),
             Incident::Deleted(reason) => format!("deleted the replicas of {partitions}: {reason}"),
             Incident::SetAside(reason) => format!("the replicas of {partitions} are renamed and kept: {reason}"),
+            Incident::Retained => format!(
+                "the metadata assigns {partitions} to other brokers, but is outdated: the replicas stay until \
+                 deletion is resumed. To use them, reassign the partitions to this broker"
+            ),
             Incident::InvalidSetting(error) => {
-                format!("records of {partitions} do not expire until this is corrected with kafka-configs: {error}")
+                format!("records of {partitions} may not expire until this is corrected with kafka-configs: {error}")
             }
             Incident::Lost => {
                 format!("the replicas of {partitions} are lost, and their records: this broker registers without them")

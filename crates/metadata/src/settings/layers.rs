@@ -6,6 +6,7 @@ use raftsman_settings::{
 };
 use raftsman_types::BrokerId;
 
+use super::RetentionConflict;
 use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{ConfigResource, ConfigResourceType, MetadataImage, Settings};
 
@@ -120,13 +121,29 @@ impl MetadataImage {
         own.into_iter()
     }
 
-    /// The layers of a topic's or group's setting, without its own.
+    /// The conflict between the units of the default retention time on a broker, if there is one.
+    pub fn retention_conflict(&self, broker: Option<BrokerId>, file: &StaticSettings) -> Option<RetentionConflict> {
+        RetentionConflict::among(&self.default_layers(topic::RETENTION_MS.key(), broker, file))
+    }
+
+    /// The layers of a topic's or group's setting, without its own. The first is in force.
     fn inherited_layers(
         &self,
         key: &ConfigKey,
         broker: Option<BrokerId>,
         file: &StaticSettings,
     ) -> Vec<ResolvedConfig> {
+        let mut layers = self.default_layers(key, broker, file);
+        if key.name == topic::RETENTION_MS.name()
+            && let Some(conflict) = RetentionConflict::among(&layers).filter(RetentionConflict::finer_applies)
+        {
+            layers.sort_by_key(|layer| *layer != conflict.finer);
+        }
+        layers
+    }
+
+    /// The broker settings that are defaults of a setting, the most specific first.
+    fn default_layers(&self, key: &ConfigKey, broker: Option<BrokerId>, file: &StaticSettings) -> Vec<ResolvedConfig> {
         let mut layers = Vec::new();
         let mut push = |synonym: &Synonym, value: &str, source| {
             let value = key.kind.canonical(value).into();
@@ -221,7 +238,14 @@ impl MetadataImage {
         let error = match self.topic_config(topic, Some(broker), file) {
             Ok(config) => {
                 let first = layers(topic::RETENTION_MS.key()).into_iter().next();
-                return (config, first.and_then(|layer| retention::check_default(&layer.name, &layer.value).err()));
+                let inherited = first.filter(|layer| layer.source != ConfigSource::TopicConfig);
+                let invalid = inherited.and_then(|layer| {
+                    retention::check_default(&layer.name, &layer.value).err().or_else(|| {
+                        let conflict = self.retention_conflict(Some(broker), file)?;
+                        config.cleanup_policy.delete.then(|| InvalidConfig::Conflict(conflict.to_string()))
+                    })
+                });
+                return (config, invalid);
             }
             Err(error) => error,
         };

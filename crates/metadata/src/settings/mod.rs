@@ -7,9 +7,11 @@ mod balancer;
 mod broker_layers;
 mod cordoned;
 mod layers;
+mod retention_units;
 mod throttle;
 mod typed;
 
 pub use balancer::BalancerSettings;
 pub use layers::{ConfigSource, ResolvedConfig, StaticSettings};
+pub use retention_units::RetentionConflict;
 pub use throttle::ThrottledSide;

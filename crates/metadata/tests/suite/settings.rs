@@ -222,6 +222,43 @@ fn a_stored_default_retention_of_zero_is_unlimited() {
 }
 
 #[test]
+fn a_finer_retention_unit_takes_precedence_unless_it_shortens_the_retention() {
+    const HOUR: i64 = 3_600_000;
+    // The broker's dynamic setting, the cluster's, the file's; the retention, and whether it is reported.
+    for (own, cluster, file, retention_ms, is_reported) in [
+        ("", "hours=1", "ms=-1", -1, true),
+        ("", "hours=1", "ms=7200000", 2 * HOUR, true),
+        ("", "hours=1", "minutes=180", 3 * HOUR, true),
+        ("minutes=1", "", "ms=3600000", HOUR, true),
+        ("hours=1", "ms=-1", "", -1, true),
+        ("hours=1", "hours=9", "ms=7200000", 2 * HOUR, true),
+        ("", "hours=5", "ms=1000", 5 * HOUR, true),
+        ("hours=-1", "", "minutes=1", -1, true),
+        ("", "hours=1", "hours=9", HOUR, false),
+        ("", "minutes=60", "hours=9", HOUR, false),
+        ("ms=5", "hours=1", "ms=-1", 5, false),
+    ] {
+        let setting =
+            |text: &str| text.split_once('=').map(|(unit, n)| (format!("log.retention.{unit}"), n.to_owned()));
+        let mut image = MetadataImage::default();
+        for (resource, text) in [(ConfigResource::broker(BrokerId(1)), own), (ConfigResource::cluster(), cluster)] {
+            setting(text).into_iter().for_each(|(name, value)| set(&mut image, resource.clone(), &name, &value));
+        }
+        set(&mut image, ConfigResource::topic("own"), "retention.ms", "7");
+        let retention = |topic| {
+            let (config, invalid) =
+                image.topic_config_or_keep(topic, BrokerId(1), &setting(file).into_iter().collect());
+            (config.retention_ms, invalid.is_some())
+        };
+        assert_eq!(
+            [retention("t"), retention("own")],
+            [(retention_ms, is_reported), (7, false)],
+            "{own} {cluster} {file}"
+        );
+    }
+}
+
+#[test]
 fn an_invalid_stored_value_stops_all_deletion() {
     for (resource, name, value) in [
         (ConfigResource::topic("t"), "retention.ms", "a year"),

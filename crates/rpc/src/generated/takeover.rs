@@ -29,6 +29,12 @@ pub struct NodeReport {
     /// Replicas with a leader epoch that the node's own copy of the metadata has not reached.
     #[prost(message, repeated, tag = "12")]
     pub newer_replicas: ::prost::alloc::vec::Vec<ReplicaEpoch>,
+    /// The defaults of retention.ms in the file of a broker.
+    #[prost(map = "string, string", tag = "13")]
+    pub retention_settings: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReplicaEpoch {

@@ -6,7 +6,7 @@ use raftsman_config::{Endpoint, ServerConfig};
 use raftsman_controller::ControllerConfig;
 use raftsman_log::dir::{SurveyedReplica, survey};
 use raftsman_metadata::MetadataImage;
-use raftsman_settings::node;
+use raftsman_settings::{node, topic};
 use raftsman_takeover::agreement::{Direction, ReplicaEpoch, Report};
 use raftsman_takeover::kraft::KafkaMetadata;
 use raftsman_takeover::{Findings, ImportOptions, NodeFacts};
@@ -23,7 +23,11 @@ use crate::wiring::{broker_config, controller_config};
 pub(super) fn report(config: &ServerConfig, cluster_id: &str, direction: Direction) -> Result<Report, TakeoverError> {
     let (settings, key) = (&config.settings, node::TAKEOVER_WITHOUT);
     let without: Result<_, _> = settings.list(key).into_iter().map(|id| id.parse().map(BrokerId)).collect();
+    let mut retention_settings = settings.given();
+    let defaults = topic::RETENTION_MS.key().synonyms;
+    retention_settings.retain(|name, _| config.roles.broker && defaults.iter().any(|default| default.name == name));
     Ok(Report {
+        retention_settings,
         without: without.map_err(|_| TakeoverError::of(settings.refuse(key, "ids of nodes, as in 2,5")))?,
         has_authorizer: config.authorizer.is_some(),
         min_insync_replicas: settings.given_number(node::MIN_INSYNC_REPLICAS).map_err(TakeoverError::of)?,

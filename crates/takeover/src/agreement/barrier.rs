@@ -41,6 +41,7 @@ pub struct Barrier {
     obstacle: Option<String>,
     /// The metadata that is taken over. `None` on the way back.
     kafka: Option<KafkaMetadata>,
+    image: MetadataImage,
     own: Report,
     others: BTreeMap<BrokerId, (Report, MonotonicTime)>,
     /// Nodes that are not waited for, but have come and are not done.
@@ -69,6 +70,7 @@ impl Barrier {
             brokers,
             obstacle,
             kafka,
+            image: image.clone(),
             own,
             others: BTreeMap::new(),
             optional_nodes: BTreeMap::new(),
@@ -166,7 +168,12 @@ impl Barrier {
 
     /// Brokers set aside replicas that the metadata does not know, so it must not be older than they are.
     fn objection(&self, report: &Report) -> Option<String> {
-        let (kafka, node) = (self.kafka.as_ref()?, report.node_id);
+        let node = report.node_id;
+        let Some(kafka) = &self.kafka else {
+            // After the first claim, Raftsman cannot be started to correct a setting.
+            let can_start = self.reports().all(|it| it.stage == Stage::Ready);
+            return report.shortened_retention(&self.image).filter(|_| can_start);
+        };
         if !kafka.acls.is_empty() && !report.has_authorizer {
             return Some(no_authorizer(node));
         }

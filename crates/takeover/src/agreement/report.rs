@@ -1,5 +1,6 @@
 use std::collections::BTreeSet;
 
+use raftsman_metadata::{MetadataImage, RetentionConflict, StaticSettings};
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicIdPartition, listed};
 
 use crate::findings::NAMED_MAX;
@@ -53,6 +54,8 @@ pub struct Report {
     pub has_authorizer: bool,
     /// The value in the node's file.
     pub min_insync_replicas: Option<i32>,
+    /// The defaults of `retention.ms` in the file of a broker.
+    pub retention_settings: StaticSettings,
     /// Replicas that are ahead of the node's own copy of Kafka's metadata.
     pub newer_replicas: Vec<ReplicaEpoch>,
 }
@@ -77,6 +80,19 @@ impl Report {
         })
     }
 
+    /// The obstacle, if Kafka would delete records that this broker keeps. A rollback converts a dynamic
+    /// retention to milliseconds, and it then overrides every less specific value.
+    pub(super) fn shortened_retention(&self, image: &MetadataImage) -> Option<String> {
+        let conflict = image.retention_conflict(Some(self.node_id), &self.retention_settings);
+        conflict.filter(RetentionConflict::finer_applies).map(|conflict| {
+            format!(
+                "Kafka would shorten the retention on broker {}, so start Raftsman and correct this with \
+                 kafka-configs: {conflict}",
+                self.node_id
+            )
+        })
+    }
+
     /// The report of a node that has no metadata.
     pub fn new(node_id: BrokerId, cluster_id: &str, direction: Direction) -> Report {
         Report {
@@ -90,6 +106,7 @@ impl Report {
             member: None,
             has_authorizer: false,
             min_insync_replicas: None,
+            retention_settings: StaticSettings::new(),
             newer_replicas: Vec::new(),
         }
     }

@@ -1,3 +1,4 @@
+use raftsman_metadata::{ConfigResource, MetadataRecord};
 use raftsman_protocol::messages::cluster_metadata_records::RegisterBrokerRecord;
 use raftsman_takeover::agreement::{Barrier, Decision, Direction, ReplicaEpoch, Report, Stage};
 use raftsman_takeover::kraft::{KafkaMetadata, KafkaRecord, Position};
@@ -132,4 +133,20 @@ fn on_the_way_back_the_voter_with_raftsmans_log_decides_and_finishes_last() {
     barrier.on_report(LATER, Report { position: export, ..back(6, Stage::Done) });
     barrier.on_report(LATER, Report { position: Position { epoch: 100_005, end_offset: 501 }, ..back(5, Stage::Done) });
     assert!(barrier.is_superseded(export), "Kafka has run since");
+}
+
+#[test]
+fn a_rollback_stops_if_kafka_would_shorten_the_retention_of_a_broker() {
+    let mut image = imported(&kafka([])).0;
+    let (resource, key) = (ConfigResource::cluster(), "log.retention.hours".into());
+    image.replay_record(&MetadataRecord::SetConfig { resource, key, value: Some("1".into()) });
+    for (in_file, stage, stops) in
+        [("-1", Stage::Ready, true), ("5", Stage::Ready, false), ("-1", Stage::Claimed, false)]
+    {
+        let mut reports = all(stage).map(|report| Report { direction: Direction::ToKafka, ..report });
+        reports[1].retention_settings.insert("log.retention.ms".into(), in_file.into());
+        let mut barrier = Barrier::new(reports[4].clone(), [1, 5, 6].map(BrokerId).into(), &image, None, None);
+        let decision = on_report(&mut barrier, reports);
+        assert_eq!(matches!(&decision, Decision::Stop(text) if text.contains("on broker 3")), stops, "{decision:?}");
+    }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use raftsman_metadata::{
     ConfigResource, ConfigResourceType, MetadataImage, MetadataRecord, Mirror, Operation, PartitionImage, RemoteLog,
-    RemoteLogUse, Resource, Settings, StaticSettings, TopicImage, features,
+    RemoteLogUse, Resource, RetentionConflict, Settings, StaticSettings, TopicImage, features,
 };
 use raftsman_protocol::Str;
 use raftsman_settings::{
@@ -471,11 +471,8 @@ fn check_retention_unit(
     file: &StaticSettings,
     is_changed: impl Fn(&str) -> bool,
 ) -> Result<(), RequestError> {
-    let key = topic::RETENTION_MS.key();
-    let layers = image.topic_setting_layers("", key, broker, file);
-    let rank = |name: &str| key.synonyms.iter().position(|synonym| synonym.name == name);
-    let Some(new) = layers.first().filter(|layer| is_changed(&layer.name)) else { return Ok(()) };
-    let Some(finer) = layers.iter().find(|layer| rank(&layer.name) < rank(&new.name)) else { return Ok(()) };
+    let conflict = image.retention_conflict(broker, file).filter(|conflict| is_changed(&conflict.coarser.name));
+    let Some(RetentionConflict { coarser: new, finer }) = conflict else { return Ok(()) };
     let message = format!("{} cannot override {}={}: set log.retention.ms instead", new.name, finer.name, finer.value);
     Err(refusal(ErrorCode::InvalidRequest, message))
 }

@@ -1,0 +1,57 @@
+//! The precedence of `log.retention.ms`, `.minutes` and `.hours` across layers.
+//!
+//! In Kafka the finest unit applies, wherever it is set. The controller rejects a dynamic value that
+//! would override a finer one, but it does not know the files of other nodes. Release 0.2.0 applied
+//! such a value, so the finer one takes precedence only if that does not shorten the retention.
+
+use std::fmt;
+
+use raftsman_settings::topic;
+
+use super::layers::{ConfigSource, ResolvedConfig};
+
+/// A dynamic retention time in hours or minutes, and one with a finer unit in a less specific layer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RetentionConflict {
+    pub coarser: ResolvedConfig,
+    pub finer: ResolvedConfig,
+}
+
+impl RetentionConflict {
+    /// `layers` are those of `retention.ms`, the most specific first.
+    pub(super) fn among(layers: &[ResolvedConfig]) -> Option<RetentionConflict> {
+        let synonyms = topic::RETENTION_MS.key().synonyms;
+        let rank = |layer: &&ResolvedConfig| synonyms.iter().position(|synonym| synonym.name == &*layer.name);
+        let (first, finest) = (layers.first()?, layers.iter().min_by_key(rank)?);
+        (first != finest).then(|| RetentionConflict { coarser: first.clone(), finer: finest.clone() })
+    }
+
+    pub fn finer_applies(&self) -> bool {
+        // Every negative value is unlimited.
+        let duration = |layer: &ResolvedConfig| {
+            topic::RETENTION_MS.parse(&layer.topic_value()).map(|ms| u64::try_from(ms).unwrap_or(u64::MAX))
+        };
+        duration(&self.finer).zip(duration(&self.coarser)).is_some_and(|(finer, coarser)| finer > coarser)
+    }
+}
+
+impl fmt::Display for RetentionConflict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let describe = |layer: &ResolvedConfig| {
+            let place = match layer.source {
+                ConfigSource::DynamicBrokerConfig => "dynamic, for this broker",
+                ConfigSource::DynamicDefaultBrokerConfig => "dynamic, for all brokers",
+                _ => "in server.properties",
+            };
+            format!("{}={} ({place})", layer.name, layer.value)
+        };
+        write!(
+            f,
+            "{} conflicts with {}, and the longer retention applies: delete the dynamic {}, or replace it with \
+             log.retention.ms",
+            describe(&self.coarser),
+            describe(&self.finer),
+            self.coarser.name
+        )
+    }
+}
