@@ -269,6 +269,7 @@ fn files_below(folder: &Path, ending: &str) -> Vec<PathBuf> {
 fn verify_and_restore_name_each_damaged_object() {
     let ((from, from_url), (_to, to_url)) = (folder_bucket(), folder_bucket());
     let old = one_node(&from_url);
+    wait_for_backup(&["--from", &from_url], &[]);
     old.tools().create_topic("orders", 1, 1);
     for (value, offsets) in [("a", 1), ("b", 2)] {
         write(&old.tools(), "orders", 0, &[value]);
@@ -289,6 +290,12 @@ fn verify_and_restore_name_each_damaged_object() {
         assert!(restore(&["--list"]).unwrap().contains("orders is damaged"), "{ending}");
         std::fs::write(&path, content).unwrap();
     }
+    // The newest and the oldest backup stay intact: one has the second manifest, and one no topic.
+    let first_manifest = files_below(from.path(), ".manifest").into_iter().min().unwrap();
+    std::fs::rename(&first_manifest, first_manifest.with_extension("away")).unwrap();
+    let listed = restore(&["--list"]).unwrap();
+    assert!(listed.contains("orders is damaged") && !listed.lines().nth(1).unwrap().contains("not fully"), "{listed}");
+    std::fs::rename(first_manifest.with_extension("away"), first_manifest).unwrap();
     assert!(!restore(&["--list"]).unwrap().contains("damaged"));
     assert!(restore(&["--verify"]).unwrap().contains("Verified 1 topic"));
     assert_eq!(new.tools().run("kafka-topics", &["--list"]).unwrap().trim(), "");

@@ -1,6 +1,7 @@
 //! `raftsman restore --list`: shows the backups, and which of them lack objects. Reads no records.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use futures::{StreamExt, TryStreamExt, stream};
 use raftsman_bucket::ObjectBucket;
@@ -9,12 +10,14 @@ use raftsman_tiering::{Bucket, BucketError, Folder, SnapshotName};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{Table, TableStyle};
 use raftsman_tools::output::say;
-use raftsman_types::{TopicId, TopicIdPartition};
+use raftsman_types::{Offset, TopicId, TopicIdPartition};
 
 use super::RestoreArguments;
 use super::backup::{Backup, find, last_of_earlier_generations, time_of};
 
 const MANIFESTS_AT_ONCE: usize = 32;
+/// After this many snapshots and manifests, backups between two intact ones are listed as not checked.
+const READS_MAX: usize = 10_000;
 
 /// The objects of one cluster.
 struct Inventory<'a> {
@@ -23,6 +26,9 @@ struct Inventory<'a> {
     keys: BTreeSet<String>,
     /// The topic of the last defect. It is checked first, because adjacent backups share objects.
     suspect: Option<TopicId>,
+    /// The remote logs that have all their objects, by manifest and log start offset.
+    intact: BTreeSet<(TopicIdPartition, Option<Arc<str>>, Offset)>,
+    reads: usize,
 }
 
 pub(super) async fn list(bucket: &ObjectBucket, arguments: &RestoreArguments) -> Result<(), Failure> {
@@ -30,14 +36,16 @@ pub(super) async fn list(bucket: &ObjectBucket, arguments: &RestoreArguments) ->
     for (cluster_id, names) in find(bucket, arguments).await? {
         say!("Backups of cluster {cluster_id}:");
         let keys = BTreeSet::from_iter(bucket.list(&cluster_id).await?);
-        let mut inventory = Inventory { bucket, cluster_id: &cluster_id, keys, suspect: None };
+        let mut inventory =
+            Inventory { bucket, cluster_id: &cluster_id, keys, suspect: None, intact: BTreeSet::new(), reads: 0 };
         let defects = inventory.defects(&names, topic).await?;
         let lost: Vec<SnapshotName> = last_of_earlier_generations(&names).collect();
         for name in &names {
             let note = if lost.contains(name) { " (the last before the cluster was formed again)" } else { "" };
             match defects.get(name) {
-                Some(defect) => say!("  not fully restorable: {}{note}: {defect}", time_of(*name)),
-                None => say!("  {}{note}", time_of(*name)),
+                Some(Some(defect)) => say!("  not fully restorable: {}{note}: {defect}", time_of(*name)),
+                Some(None) => say!("  {}{note}", time_of(*name)),
+                None => say!("  {}{note} (not checked; use --verify with --as-of)", time_of(*name)),
             }
         }
         if let Some(backup) = Backup::last(bucket, &cluster_id, &names, topic).await? {
@@ -48,27 +56,34 @@ pub(super) async fn list(bucket: &ObjectBucket, arguments: &RestoreArguments) ->
 }
 
 impl Inventory<'_> {
-    /// Checks each generation from both ends up to the first intact backup. Objects expire oldest
-    /// first, and checking every backup would read every manifest in the bucket.
+    /// The defect of each backup that was checked. Objects expire oldest first, so each generation is
+    /// checked from both ends up to an intact backup. The others follow, newest first, up to [`READS_MAX`].
     async fn defects(
         &mut self,
         names: &[SnapshotName],
         topic: Option<&str>,
-    ) -> Result<BTreeMap<SnapshotName, String>, BucketError> {
-        let mut defects = BTreeMap::new();
+    ) -> Result<BTreeMap<SnapshotName, Option<String>>, BucketError> {
+        let (mut defects, mut between) = (BTreeMap::new(), Vec::new());
         for generation in names.chunk_by(|first, second| first.generation == second.generation) {
             let mut unchecked = generation.iter();
             for is_forward in [true, false] {
                 while let Some(name) = if is_forward { unchecked.next() } else { unchecked.next_back() } {
-                    let Some(defect) = self.backup_defect(*name, topic).await? else { break };
-                    defects.insert(*name, defect);
+                    let defect = self.backup_defect(*name, topic).await?;
+                    if defects.entry(*name).or_insert(defect).is_none() {
+                        break;
+                    }
                 }
             }
+            between.extend(unchecked.copied());
+        }
+        while let Some(name) = between.pop().filter(|_| self.reads < READS_MAX) {
+            defects.insert(name, self.backup_defect(name, topic).await?);
         }
         Ok(defects)
     }
 
     async fn backup_defect(&mut self, name: SnapshotName, only: Option<&str>) -> Result<Option<String>, BucketError> {
+        self.reads += 1;
         let backup = match Backup::load(self.bucket, self.cluster_id, name).await {
             Err(error @ (BucketError::NotFound(_) | BucketError::Damaged { .. })) => {
                 return Ok(Some(error.to_string()));
@@ -87,21 +102,34 @@ impl Inventory<'_> {
         Ok(None)
     }
 
-    async fn topic_defect(&self, backup: &Backup<'_>, topic_id: TopicId) -> Result<Option<&'static str>, BucketError> {
-        let checks = stream::iter(backup.image.remote_logs_of(topic_id)).map(|(partition, log)| async move {
-            let at = TopicIdPartition { topic_id, partition };
-            let (folder, objects) = (Folder::new(self.cluster_id, at), backup.open(at, log).await?.objects());
-            let missing = objects.iter().map(|(object, _)| folder.key(object)).find(|key| !self.keys.contains(key));
-            missing.map_or(Ok(()), |key| Err(BucketError::NotFound(key)))
+    async fn topic_defect(
+        &mut self,
+        backup: &Backup<'_>,
+        topic_id: TopicId,
+    ) -> Result<Option<&'static str>, BucketError> {
+        let (cluster_id, keys) = (self.cluster_id, &self.keys);
+        let logs = backup
+            .image
+            .remote_logs_of(topic_id)
+            .map(|(partition, log)| ((TopicIdPartition { topic_id, partition }, log.manifest.clone(), log.start), log));
+        let unchecked = Vec::from_iter(logs.filter(|(id, _)| !self.intact.contains(id)));
+        self.reads += unchecked.len();
+        let checks = stream::iter(unchecked).map(|(id, log)| async move {
+            let (folder, objects) = (Folder::new(cluster_id, id.0), backup.open(id.0, log).await?.objects());
+            let missing = objects.iter().map(|(object, _)| folder.key(object)).find(|key| !keys.contains(key));
+            missing.map_or(Ok(id), |key| Err(BucketError::NotFound(key)))
         });
-        match checks.buffer_unordered(MANIFESTS_AT_ONCE).try_collect::<()>().await {
-            Ok(()) => Ok(backup.check_complete(topic_id).is_err().then_some("incomplete")),
+        match checks.buffer_unordered(MANIFESTS_AT_ONCE).try_collect::<Vec<_>>().await {
+            Ok(intact) => {
+                self.intact.extend(intact);
+                Ok(backup.check_complete(topic_id).is_err().then_some("incomplete"))
+            }
             Err(BucketError::NotFound(_) | BucketError::Damaged { .. }) => Ok(Some("damaged")),
             Err(error) => Err(error),
         }
     }
 
-    async fn print_topics(&self, backup: &Backup<'_>) -> Result<(), BucketError> {
+    async fn print_topics(&mut self, backup: &Backup<'_>) -> Result<(), BucketError> {
         say!("Topics in {backup}:");
         let mut table =
             Table::new(TableStyle::Blanks, &[("TOPIC", 30), ("PARTITIONS", 0), ("OFFSETS", 12), ("BYTES", 0)]);
