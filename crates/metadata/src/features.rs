@@ -47,7 +47,7 @@ pub const SUPPORTED: &[(&str, i16, i16)] = &[
     (GROUP_VERSION, 0, 1),
     (SHARE_VERSION, 0, 2),
     (STREAMS_VERSION, 0, 1),
-    (RAFTSMAN_METADATA_VERSION, 0, 3),
+    (RAFTSMAN_METADATA_VERSION, 0, 4),
 ];
 
 /// The feature levels of a new cluster.
@@ -59,7 +59,7 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (GROUP_VERSION, 1),
     (SHARE_VERSION, 1),
     (STREAMS_VERSION, 1),
-    (RAFTSMAN_METADATA_VERSION, 3),
+    (RAFTSMAN_METADATA_VERSION, 4),
 ];
 
 /// [`SUPPORTED`] as a node registers it.
@@ -117,6 +117,16 @@ pub fn serves_streams_groups(image: &MetadataImage) -> bool {
 /// Whether the metadata may have remote logs and deleted topics.
 pub fn has_remote_logs(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 2
+}
+
+/// Whether the metadata may have the generations of log directories.
+pub fn has_generations(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
+}
+
+/// Whether a broker's version reports its logs of partitions without a leader. It does so at every finalized level.
+pub fn reports_logs(broker: &BrokerRegistration) -> bool {
+    *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 4
 }
 
 /// Checks that the metadata may have cluster links.

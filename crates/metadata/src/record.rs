@@ -6,8 +6,8 @@ use raftsman_types::{
 
 use crate::features::FeatureRange;
 use crate::{
-    Acl, BrokerRegistration, ConfigResource, DelegationToken, Durability, KafkaOrigin, Link, Mirror, PartitionImage,
-    QuotaEntity, QuotaKind, RecoveryState, RemoteLog, TokenDigest,
+    Acl, BrokerRegistration, ConfigResource, DelegationToken, Durability, Generations, KafkaOrigin, Link, Mirror,
+    PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog, TokenDigest,
 };
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of
@@ -21,6 +21,8 @@ pub enum MetadataRecord {
         /// The controller epoch. It is set only in snapshots; in the log, the epoch is the version
         /// that this record's entry creates.
         epoch: Option<u64>,
+        /// See [`Activation::time`](crate::Activation::time).
+        time: Option<WallTime>,
     },
     /// The cluster was formed. The first active controller writes this record.
     FormCluster {
@@ -68,6 +70,11 @@ pub enum MetadataRecord {
         broker: BrokerId,
         /// The record has no effect if the broker has registered with another epoch since.
         broker_epoch: BrokerEpoch,
+    },
+    /// A broker's log directories have reached these generations.
+    SetGenerations {
+        broker: BrokerId,
+        generations: Arc<Generations>,
     },
     /// A topic was created. `CreatePartition` records add its partitions.
     CreateTopic {
@@ -231,6 +238,7 @@ impl MetadataRecord {
                         + (broker.directories.len() + broker.offline_directories.len()) * ID
                         + 8 * NUMBER
                 }
+                MetadataRecord::SetGenerations { generations, .. } => generations.len() * (ID + 2 * NUMBER),
                 MetadataRecord::CreateAcl { acl, .. } => acl.principal.len() + acl.name.len() + acl.host.len() + ID,
                 MetadataRecord::SetScramCredential { user, credential, .. } => {
                     let keys = credential.as_ref().map(|c| c.salt.len() + c.stored_key.len() + c.server_key.len());

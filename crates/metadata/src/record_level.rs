@@ -6,6 +6,7 @@
 //! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, `TakeOver`, ACLs, SCRAM credentials, delegation tokens |
 //! | 2 | remote logs, deleted topics |
 //! | 3 | cluster links, mirror topics |
+//! | 4 | generations of log directories |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
@@ -25,7 +26,8 @@ impl MetadataRecord {
     pub(crate) fn level(&self) -> i16 {
         match self {
             Self::RegisterController { controller: _, features: _ } | Self::UnregisterController { controller: _ } => 1,
-            Self::Activate { controller: _, epoch: _ }
+            Self::Activate { controller: _, epoch: _, time: Some(_) } => 4,
+            Self::Activate { controller: _, epoch: _, time: None }
             | Self::FormCluster { cluster_id: _ }
             | Self::SetFeatureLevel { name: _, level: _ }
             | Self::UnregisterBroker { broker: _, broker_epoch: _ }
@@ -81,6 +83,7 @@ impl MetadataRecord {
             | Self::SetAbandonedFolder { topic_id: _, deleted_at: _ } => 2,
             Self::SetLink { name: _, link } => link.as_deref().map_or(3, link_level),
             Self::SetMirror { topic_id: _, mirror } => mirror_level(mirror),
+            Self::SetGenerations { broker: _, generations: _ } => 4,
             Self::RegisterBroker(registration) => registration_level(registration),
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),
         }

@@ -9,12 +9,12 @@
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, WallTime};
 
 use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{
-    BrokerRegistration, BrokerState, ConfigResource, EntryOutcome, MetadataEntry, MetadataImage, MetadataRecord,
-    Mirror, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings, TopicImage,
+    Activation, BrokerRegistration, BrokerState, ConfigResource, EntryOutcome, MetadataEntry, MetadataImage,
+    MetadataRecord, Mirror, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings, TopicImage,
 };
 
 /// Why a record cannot be replayed.
@@ -63,7 +63,7 @@ impl MetadataImage {
     /// The record breaks an invariant. The image is unchanged.
     pub fn try_replay_record(&mut self, record: &MetadataRecord) -> Result<(), BrokenInvariant> {
         match record {
-            MetadataRecord::Activate { controller, epoch } => self.activate(*controller, *epoch)?,
+            MetadataRecord::Activate { controller, epoch, time } => self.activate(*controller, *epoch, *time)?,
             MetadataRecord::FormCluster { cluster_id } => self.cluster_id = Some(cluster_id.clone()),
             MetadataRecord::TakeOver(origin) => self.origin = Some(*origin),
             MetadataRecord::SetFeatureLevel { name, level } => {
@@ -74,11 +74,9 @@ impl MetadataImage {
             }
             MetadataRecord::UnregisterController { controller } => set(&mut self.controllers, *controller, None),
             MetadataRecord::RegisterBroker(registration) => self.register(registration)?,
-            MetadataRecord::UnregisterBroker { broker, broker_epoch } => {
-                if self.broker_epoch(*broker) == Some(*broker_epoch) {
-                    self.brokers.remove(broker);
-                    self.configs.remove(&ConfigResource::broker(*broker));
-                }
+            MetadataRecord::UnregisterBroker { broker, broker_epoch } => self.unregister(*broker, *broker_epoch),
+            MetadataRecord::SetGenerations { broker, generations } => {
+                set(&mut self.generations, *broker, self.brokers.contains_key(broker).then(|| generations.clone()));
             }
             MetadataRecord::FenceBroker { broker, broker_epoch } => {
                 self.set_broker_state(*broker, *broker_epoch, BrokerState::Fenced);
@@ -147,11 +145,17 @@ impl MetadataImage {
         self.version += 1;
     }
 
-    fn activate(&mut self, controller: BrokerId, epoch: Option<u64>) -> Result<(), BrokenInvariant> {
+    fn activate(
+        &mut self,
+        controller: BrokerId,
+        epoch: Option<u64>,
+        time: Option<WallTime>,
+    ) -> Result<(), BrokenInvariant> {
         let epoch = epoch.unwrap_or(self.version + 1);
         let before = self.controller.map_or(0, |(_, epoch)| epoch);
         ensure!(epoch >= before, "controller epoch must never fall: {before} to {epoch}");
         self.controller = Some((controller, epoch));
+        self.remember_activation(Activation { controller, epoch, time });
         Ok(())
     }
 
@@ -162,6 +166,14 @@ impl MetadataImage {
         }
         self.brokers.insert(registration.id, registration.clone());
         Ok(())
+    }
+
+    fn unregister(&mut self, broker: BrokerId, broker_epoch: BrokerEpoch) {
+        if self.broker_epoch(broker) == Some(broker_epoch) {
+            self.brokers.remove(&broker);
+            self.generations.remove(&broker);
+            self.configs.remove(&ConfigResource::broker(broker));
+        }
     }
 
     fn set_broker_state(&mut self, broker: BrokerId, broker_epoch: BrokerEpoch, state: BrokerState) {

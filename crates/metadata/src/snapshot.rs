@@ -20,10 +20,10 @@ impl MetadataImage {
     /// order.
     pub fn to_records(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
         let cluster = self.cluster_id.iter().map(|id| MetadataRecord::FormCluster { cluster_id: id.clone() });
-        let controller = self
-            .controller
-            .iter()
-            .map(|(controller, epoch)| MetadataRecord::Activate { controller: *controller, epoch: Some(*epoch) });
+        let activate = |controller, epoch, time| MetadataRecord::Activate { controller, epoch: Some(epoch), time };
+        let controller = self.controller.filter(|_| self.activations.is_empty());
+        let controller = controller.map(|(controller, epoch)| activate(controller, epoch, None));
+        let activations = self.activations.iter().map(move |it| activate(it.controller, it.epoch, it.time));
         let features = self
             .features
             .iter()
@@ -32,7 +32,6 @@ impl MetadataImage {
             controller: *controller,
             features: features.clone(),
         });
-        let brokers = self.brokers.values().map(|broker| MetadataRecord::RegisterBroker(broker.clone()));
         let topics = self.topics.values().flat_map(|topic| {
             let created = MetadataRecord::CreateTopic { name: topic.name.clone(), topic_id: topic.id };
             let partitions = topic.partitions.iter().map(|(partition, state)| MetadataRecord::CreatePartition {
@@ -63,8 +62,9 @@ impl MetadataImage {
             .chain(self.origin.map(MetadataRecord::TakeOver))
             .chain(controller)
             .chain(features)
+            .chain(activations)
             .chain(controllers)
-            .chain(brokers)
+            .chain(self.records_of_brokers())
             .chain(self.records_of_deleted_topics())
             .chain(topics)
             .chain(
@@ -84,6 +84,14 @@ impl MetadataImage {
             .chain(self.tokens.iter().cloned().map(MetadataRecord::SetDelegationToken))
             .chain(configs)
             .chain(producer_ids)
+    }
+
+    fn records_of_brokers(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
+        let registrations = self.brokers.values().map(|broker| MetadataRecord::RegisterBroker(broker.clone()));
+        registrations.chain(self.generations.iter().map(|(broker, generations)| MetadataRecord::SetGenerations {
+            broker: *broker,
+            generations: generations.clone(),
+        }))
     }
 
     fn records_of_links(&self) -> Vec<MetadataRecord> {

@@ -15,6 +15,7 @@ use crate::config::NetworkConfig;
 
 /// How long a controlled shutdown waits for the other brokers, as in Kafka.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+const GENERATION_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a controlled shutdown continues without a controller, which may be stopping too.
 const WITHOUT_CONTROLLER: Duration = Duration::from_secs(2);
 /// How long a controlled shutdown waits for the commit of records that were acknowledged before it.
@@ -157,6 +158,12 @@ impl BrokerHandle {
         // With acks=1 the next leaders may not have the last records yet.
         let (replicas, until) = (&self.state.replicas, Instant::now() + COMMIT_PATIENCE);
         join_all(replicas.partitions().into_iter().map(|at| replicas.acked_committed(at, until))).await;
+        // The controller records the generations with the shutdown. A stalled disk must not delay it.
+        let replicas = replicas.clone();
+        let advanced = tokio::task::spawn_blocking(move || replicas.advance_generations());
+        if !matches!(tokio::time::timeout(GENERATION_TIMEOUT, advanced).await, Ok(Ok(()))) {
+            tracing::warn!("the generations of the log directories were not stored in time: shutting down anyway");
+        }
         self.wants_shutdown.send_replace(true);
         let mut statuses = self.state.broker_status.status_changes();
         let done = statuses.wait_for(|status| status.may_shut_down || status.failure.is_some());

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::RealFs;
-use raftsman_metadata::{Listener, MetadataDelta, MetadataImage};
+use raftsman_metadata::{Generations, Listener, LogReport, MetadataDelta, MetadataImage};
 use raftsman_net::listener::{Acceptor, serve_broker};
 use raftsman_net::runtime::{block_on, boxed, current_thread, multi_thread};
 use raftsman_net::{Mechanism, NetworkThreads};
@@ -25,6 +25,7 @@ use crate::cluster::{
 };
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, ShareStateService, TransactionService};
+use crate::deletion::{self, Deletion};
 use crate::metrics::RequestMetrics;
 use crate::peers::Peers;
 use crate::quotas::ClientQuotas;
@@ -76,13 +77,12 @@ pub(super) fn start(
     let available = std::thread::available_parallelism().map_or(1, usize::from);
     let usual_threads = available.div_ceil(2).min(MOST_BACKGROUND_THREADS);
     let background = runtime("background", usual_threads.max(config.fetchers.min(available)))?;
-    let config = Arc::new(config);
-    let incarnation = IncarnationId(Uuid::from_random(rand::random()));
+    let (incarnation, metadata) = (IncarnationId(Uuid::from_random(rand::random())), MetadataCache::default());
     let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, config.cluster_id.clone()));
+    let (deletion, config) = (Deletion::open(&mut config, &broker_status, &metadata), Arc::new(config));
     let (endpoints, security) = (config.controller_endpoints.clone(), config.controller_security.clone());
     let controller = ControllerClient::new(lifecycle.handle().clone(), broker_status.clone(), endpoints, security);
-    let replicas = open_replicas(&config, directories, &controller, background.handle())?;
-    let metadata = MetadataCache::default();
+    let replicas = open_replicas(&config, directories, &controller, &deletion, background.handle())?;
     let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
     let (peers, tokio) =
         (Peers::new(config.node_id, config.inter_broker_security.clone()), background.handle().clone());
@@ -99,6 +99,7 @@ pub(super) fn start(
     let state = Arc::new(BrokerState {
         schemas: SchemaService::new(&config, &metadata, &replicas, &controller, &quotas, create_topic, tokio),
         links: link_service(&config, &metadata, &replicas, &controller, peers),
+        deletion,
         share_states,
         share,
         client_metrics: ClientMetrics::default(),
@@ -159,6 +160,7 @@ fn open_replicas(
     config: &BrokerConfig,
     directories: Vec<LogDirectory>,
     controller: &ControllerClient,
+    deletion: &Deletion,
     runtime: &Handle,
 ) -> Result<ReplicaManager, StartError> {
     let is_open = |path: &&PathBuf| directories.iter().any(|directory| directory.path() == path.as_path());
@@ -182,6 +184,7 @@ fn open_replicas(
         producer_id_expiration_ms: config.producer_id_expiration_ms,
         batch_bytes_max: config.network.socket_request_max_bytes,
         remote: config.remote.clone(),
+        deletion_guard: Some(deletion.status.clone()),
         ..ReplicaConfig::new(config.node_id)
     };
     Ok(ReplicaManager::open(replica_config, directories, Arc::new(controller.clone()), runtime.clone())?)
@@ -295,6 +298,7 @@ fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: w
     let shared = state.clone();
     lifecycle
         .spawn(boxed(async move { report_removals(&shared.replicas, &shared.controller, &shared.metadata).await }));
+    lifecycle.spawn(boxed(deletion::run(state.clone())));
     let session = Session {
         client: state.controller.clone(),
         broker_status: state.broker_status.clone(),
@@ -363,10 +367,27 @@ impl SessionObserver for Replicas {
     fn missing(&self) -> MissingReplicas {
         self.0.replicas.missing()
     }
+
+    fn generations(&self) -> Generations {
+        self.0.replicas.generations()
+    }
+
+    fn has_log_reports(&self) -> bool {
+        self.0.replicas.has_log_reports()
+    }
+
+    fn take_log_reports(&self) -> Vec<LogReport> {
+        self.0.replicas.take_log_reports()
+    }
+
+    fn resend_log_reports(&self) {
+        self.0.replicas.resend_log_reports();
+    }
 }
 
 impl MetadataSubscriber for Replicas {
     fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
+        self.0.deletion.status.observe(image, || self.0.replicas.find_newer_log(image));
         self.0.replicas.publish(delta, image);
     }
 }

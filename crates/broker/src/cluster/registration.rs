@@ -1,9 +1,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use raftsman_metadata::{Durability, Listener};
+use raftsman_metadata::{Durability, Generations, Listener};
 use raftsman_rpc::controller::{RegisterBrokerRequest, Sender};
-use raftsman_rpc::{id_bytes, metadata as pb};
+use raftsman_rpc::{generations_to_pb, id_bytes, metadata as pb};
 use raftsman_types::{BrokerEpoch, DirectoryId, TopicIdPartition};
 
 use super::BrokerStatus;
@@ -43,6 +43,7 @@ impl Registration {
         broker_status: &BrokerStatus,
         sender: Sender,
         missing: &MissingReplicas,
+        generations: &Generations,
     ) -> RegisterBrokerRequest {
         let all = |replicas: &BTreeSet<TopicIdPartition>| replicas.iter().map(|at| (*at).into()).collect();
         let last_epoch = broker_status.epoch();
@@ -77,6 +78,7 @@ impl Registration {
             missing: all(&missing.unconfirmed),
             durability: pb::Durability::from(self.durability).into(),
             is_cordoned: self.is_cordoned,
+            generations: generations_to_pb(generations),
         }
     }
 }

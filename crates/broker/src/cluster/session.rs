@@ -2,10 +2,10 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{Generations, LogReport, MetadataImage};
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{BrokerHeartbeat, BrokerHeartbeatReply};
-use raftsman_rpc::id_bytes;
+use raftsman_rpc::{generations_to_pb, id_bytes};
 use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
@@ -39,6 +39,13 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn has_missing(&self) -> bool;
     /// The replicas that the metadata relies on and this broker does not have.
     fn missing(&self) -> MissingReplicas;
+    /// The generations of the online log directories.
+    fn generations(&self) -> Generations;
+    /// Whether an election waits for logs that were not reported yet.
+    fn has_log_reports(&self) -> bool;
+    fn take_log_reports(&self) -> Vec<LogReport>;
+    /// A new stream begins, whose controller may lack the earlier log reports.
+    fn resend_log_reports(&self);
 }
 
 /// If another registration with this broker's id outlasts this many session timeouts, it belongs to
@@ -95,8 +102,8 @@ impl Session {
         let mut said = None;
         let mut refusals = DuplicateRefusals::default();
         loop {
-            let request =
-                self.registration.request(&self.broker_status, self.client.sender(), &self.observer.missing());
+            let (missing, generations) = (self.observer.missing(), self.observer.generations());
+            let request = self.registration.request(&self.broker_status, self.client.sender(), &missing, &generations);
             let (trouble, wait) = match self.client.register(request).await {
                 Err(error) => (error.to_string(), RETRY),
                 Ok(reply) => {
@@ -181,6 +188,7 @@ impl Session {
         };
         let (heartbeats, outgoing) = mpsc::channel(MAX_UNANSWERED);
         let mut stream = Heartbeats { heartbeats, unanswered: VecDeque::new() };
+        self.observer.resend_log_reports();
         if let Err(end) = self.send_heartbeat(&mut stream, address) {
             return end;
         }
@@ -219,7 +227,9 @@ impl Session {
                     if let Err(end) = self.answered(address, reply, &mut stream) {
                         return end;
                     }
-                    continue;
+                    if !self.observer.has_log_reports() {
+                        continue;
+                    }
                 }
                 due = ticks.tick() => {
                     if due.elapsed() > self.session_timeout / 2 {
@@ -229,7 +239,7 @@ impl Session {
                 }
                 // A fenced broker is unfenced as soon as it has caught up, so it reports every
                 // version at once. Handovers of other brokers wait for a report, too.
-                Ok(()) = images.changed() => if self.broker_status.snapshot().unfenced {
+                Ok(()) = images.changed() => if self.broker_status.snapshot().unfenced && !self.observer.has_log_reports() {
                     ticks.reset_at((last_sent + self.heartbeat_interval.min(HURRIED_INTERVAL)).max(Instant::now()));
                     continue;
                 },
@@ -295,6 +305,8 @@ impl Session {
             wants_fence: self.observer.wants_fence(),
             wants_shutdown: *self.wants_shutdown.borrow(),
             offline_directories: offline.iter().map(|directory| id_bytes(directory.0)).collect(),
+            generations: generations_to_pb(&self.observer.generations()),
+            logs: self.observer.take_log_reports().iter().map(Into::into).collect(),
         }
     }
 }

@@ -121,6 +121,7 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         | MetadataRecord::TakeOver(_)
         | MetadataRecord::RegisterController { .. }
         | MetadataRecord::RegisterBroker(_)
+        | MetadataRecord::SetGenerations { .. }
         | MetadataRecord::FenceBroker { .. }
         | MetadataRecord::UnfenceBroker { .. }
         | MetadataRecord::StartControlledShutdown { .. }

@@ -6,6 +6,7 @@ use raftsman_types::{ErrorCode, MonotonicTime};
 use rand::Rng;
 
 use super::pipeline::{Origin, Parked};
+use super::reports::CurrentReports;
 use super::{Actor, Audit, Effect, InFlight, Phase, ProposalId};
 use crate::decide::{self, BrokerReference, DecisionContext, Outcome, Reply, Request, RequestError};
 
@@ -16,7 +17,8 @@ impl<R: Rng> Actor<R> {
             && now >= at
         {
             self.phase = Phase::Activating;
-            let records = decide::activate(self.config.node_id);
+            let time = self.applied.remembers_activations().then_some(self.token_clock.wall_time);
+            let records = decide::activate(self.config.node_id, time);
             let entry = MetadataEntry { base_version: self.applied.version, records };
             self.propose(entry, Vec::new(), effects);
         }
@@ -52,7 +54,9 @@ impl<R: Rng> Actor<R> {
                         BrokerReference { broker: request.broker, broker_epoch: it.broker_epoch },
                     );
                 }
-                let incident = self.incidents.describe(&origin, request, self.pipeline.image(), &outcome);
+                let image = self.pipeline.image();
+                let reports = CurrentReports { now, image, reports: &self.reports, returns: &self.returns };
+                let incident = self.incidents.describe(&origin, request, (image, &reports), &outcome);
                 (outcome, incident)
             }
             None => {
@@ -93,7 +97,12 @@ impl<R: Rng> Actor<R> {
             liveness: &|broker| self.sessions.liveness(broker),
             is_just_back: &|broker| self.returns.is_just_back(now, broker),
             is_stopping: &|broker| self.sessions.is_stopping(broker),
-            is_offline: &|broker, directory| self.sessions.is_offline(broker, directory),
+            reports: &CurrentReports {
+                now,
+                image: self.pipeline.image(),
+                reports: &self.reports,
+                returns: &self.returns,
+            },
             mutations: quota.as_ref().map(|quota| quota.balance(now)),
         };
         let fault = match contain("a decision of the controller", || decide::decide(&context, request, &mut self.rng)) {

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange};
+use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange, RecoveryState};
 use raftsman_types::{BrokerId, MonotonicTime, listed_of};
 
 use super::pipeline::{Internal, Origin};
-use crate::decide::{Forwarded, KafkaRequest, Outcome, RegisterBroker, Request};
+use crate::decide::{BrokerReports, Forwarded, KafkaRequest, Outcome, RegisterBroker, Request, stale_directories};
 use crate::heartbeat::Expiry;
 
 /// How many partitions a line names.
@@ -54,7 +54,7 @@ impl Incidents {
         &mut self,
         origin: &Origin,
         request: &Request,
-        image: &MetadataImage,
+        (image, reports): (&MetadataImage, &dyn BrokerReports),
         outcome: &Outcome,
     ) -> Option<Incident> {
         let key = match request {
@@ -76,14 +76,19 @@ impl Incidents {
             self.steps.insert(key, changes);
             return None;
         }
-        let (severity, cause) = cause(origin, request, image, &changes)?;
+        let (severity, cause) = cause(origin, request, (image, reports), &changes)?;
         let is_harmful = changes.leaderless.count + changes.stranded.count + changes.unclean.count > 0;
         let severity = if is_harmful { Severity::Warning } else { severity };
         Some(Incident { severity, text: format!("{cause}{changes}") })
     }
 }
 
-fn cause(origin: &Origin, request: &Request, image: &MetadataImage, changes: &Changes) -> Option<(Severity, String)> {
+fn cause(
+    origin: &Origin,
+    request: &Request,
+    (image, reports): (&MetadataImage, &dyn BrokerReports),
+    changes: &Changes,
+) -> Option<(Severity, String)> {
     let info = |text| Some((Severity::Info, text));
     let warning = |text| Some((Severity::Warning, text));
     match request {
@@ -104,7 +109,8 @@ fn cause(origin: &Origin, request: &Request, image: &MetadataImage, changes: &Ch
         }
         Request::UnfenceBroker(broker) => info(format!("broker {} is unfenced", broker.broker)),
         Request::ControlledShutdown(broker) => info(format!("broker {} is in controlled shutdown", broker.broker)),
-        Request::RegisterBroker(request) => restart(request, image),
+        Request::RegisterBroker(request) => restart(request, image, reports),
+        Request::ElectLeaderless(_) => info("the logs of the replicas were compared".to_owned()),
         Request::DirectoriesOffline { broker, .. } => {
             warning(format!("a log directory of broker {} has failed", broker.broker))
         }
@@ -131,12 +137,15 @@ fn reason(expiry: Expiry) -> String {
 }
 
 /// `None` for a broker's first registration.
-fn restart(request: &RegisterBroker, image: &MetadataImage) -> Option<(Severity, String)> {
+fn restart(request: &RegisterBroker, image: &MetadataImage, reports: &dyn BrokerReports) -> Option<(Severity, String)> {
     let (id, before) = (request.broker, image.broker(request.broker)?);
     let has_new_disk = request.offline_directories == 0
         && before.directories.iter().any(|directory| !request.directories.contains(directory));
     let lacking = request.damaged.len() + request.missing.len();
-    Some(if has_new_disk {
+    Some(if !stale_directories(image, reports, request).is_empty() {
+        let cause = "a stale log directory, such as a restored snapshot";
+        (Severity::Warning, format!("broker {id} has restarted with {cause}: its replicas are not eligible to lead"))
+    } else if has_new_disk {
         (Severity::Warning, format!("broker {id} has restarted with a missing or replaced log directory"))
     } else if lacking > 0 {
         (Severity::Warning, format!("broker {id} has restarted, and {lacking} of its replicas are corrupt or missing"))
@@ -190,7 +199,7 @@ impl Changes {
         let Some(before) = topic.partition(change.partition) else { return };
         let leadership = match change.leader {
             Some(None) => Some(&mut self.leaderless),
-            Some(Some(id)) if !before.isr.contains(&id) && !before.elr.contains(&id) => Some(&mut self.unclean),
+            Some(Some(_)) if change.recovery_state == Some(RecoveryState::Recovering) => Some(&mut self.unclean),
             Some(_) if before.leader.is_none() => Some(&mut self.led_again),
             Some(_) => Some(&mut self.new_leader),
             None if before.leader.is_none() && change.elr.as_ref().is_some_and(Vec::is_empty) => {

@@ -62,6 +62,9 @@ mod pacing;
 mod pipeline;
 #[cfg(test)]
 mod quota_tests;
+mod reports;
+#[cfg(test)]
+mod reports_tests;
 mod returns;
 #[cfg(test)]
 mod tests;
@@ -77,7 +80,7 @@ use raftsman_types::{BrokerId, MonotonicTime};
 use rand::Rng;
 
 use crate::decide::{ClusterSettings, Controllers, Request};
-use crate::heartbeat::{BrokerPosition, HEARTBEAT_INTERVAL, SessionEffect, Sessions};
+use crate::heartbeat::{BrokerPosition, HEARTBEAT_INTERVAL, SessionEffect, SessionEvent, Sessions};
 pub use audit::Audit;
 use balancer::{Balancer, BalancerStep};
 pub use event::{Effect, Event, NotDecided, ProposalId, ProposalOutcome, RequestId};
@@ -85,6 +88,7 @@ use incident::Incidents;
 pub use incident::{Incident, Severity};
 use pacing::Pacing;
 use pipeline::{Internal, Origin, Parked, Pipeline};
+use reports::Reports;
 use returns::Returns;
 
 /// How long a failed activation waits for the next attempt while this node still leads.
@@ -145,6 +149,7 @@ pub struct Actor<R> {
     sessions: Sessions,
     controllers: Controllers,
     returns: Returns,
+    reports: Reports,
     /// What clients have used of `controller_mutation_rate`.
     meters: Meters,
     token_clock: users::TokenClock,
@@ -176,6 +181,7 @@ impl<R: Rng> Actor<R> {
             sessions,
             controllers: Controllers::default(),
             returns: Returns::default(),
+            reports: Reports::default(),
             token_clock: users::TokenClock::default(),
             deleted_topics_check: MonotonicTime::default(),
             rebalance_at: None,
@@ -203,7 +209,10 @@ impl<R: Rng> Actor<R> {
     pub fn step(&mut self, now: MonotonicTime, event: Event, effects: &mut Vec<Effect>) {
         match event {
             Event::Request { id, request } => self.ask(id, request, effects),
-            Event::Session(event) => {
+            Event::Session(mut event) => {
+                if let SessionEvent::Heartbeat { heartbeat, .. } = &mut event {
+                    self.take_reports(now, heartbeat);
+                }
                 let mut wanted = Vec::new();
                 self.sessions.step(now, &self.applied, event, &mut wanted);
                 self.carry_out(now, wanted, effects);
@@ -224,6 +233,7 @@ impl<R: Rng> Actor<R> {
             }
             Event::Tick => self.tick(now, effects),
         }
+        self.request_due_elections(now);
         self.balance(now, effects);
         self.advance(now, effects);
     }
@@ -233,7 +243,11 @@ impl<R: Rng> Actor<R> {
         let activation = match self.phase {
             Phase::Inactive | Phase::Activating => None,
             Phase::Waiting(at) => Some(at),
-            Phase::Active(_) => self.sessions.next_deadline().into_iter().chain(self.balancer.next_deadline()).min(),
+            Phase::Active(_) => {
+                let deadlines =
+                    [self.sessions.next_deadline(), self.balancer.next_deadline(), self.reports.next_deadline()];
+                deadlines.into_iter().flatten().min()
+            }
         };
         [activation, self.rebalance_at, self.next_token_check(), self.next_deleted_topics_check()]
             .into_iter()
@@ -390,6 +404,7 @@ impl<R: Rng> Actor<R> {
         self.phase = Phase::Active(epoch);
         self.pipeline = Pipeline::new(&self.applied);
         effects.push(Effect::Active(true));
+        self.reports.repeat_elections(now);
         let mut wanted = Vec::new();
         self.sessions.activate(now, &self.applied, &mut wanted);
         self.carry_out(now, wanted, effects);
@@ -433,6 +448,7 @@ impl<R: Rng> Actor<R> {
         }
         self.phase = Phase::Inactive;
         self.controllers = Controllers::default();
+        self.reports = Reports::default();
         let mut wanted = Vec::new();
         self.sessions.deactivate(&mut wanted);
         self.carry_out(now, wanted, effects);

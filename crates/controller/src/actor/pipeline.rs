@@ -27,6 +27,8 @@ pub(super) enum Internal {
     Unfence(BrokerReference),
     Shutdown(BrokerReference),
     DirectoriesOffline(BrokerReference, Vec<raftsman_types::DirectoryId>),
+    ElectLeaderless(Vec<raftsman_types::TopicIdPartition>),
+    RecordGenerations,
     Rebalance,
     Balance(Vec<ProposedMove>),
     RegisterControllers,
@@ -46,6 +48,8 @@ impl Internal {
             Internal::DirectoriesOffline(broker, directories) => {
                 Request::DirectoriesOffline { broker: *broker, directories: directories.clone() }
             }
+            Internal::ElectLeaderless(partitions) => Request::ElectLeaderless(partitions.clone()),
+            Internal::RecordGenerations => Request::RecordGenerations,
             Internal::Rebalance => Request::RebalanceLeaders,
             Internal::Balance(proposed) => Request::Balance(proposed.clone()),
             Internal::RegisterControllers => Request::RegisterControllers,

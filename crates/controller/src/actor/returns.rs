@@ -1,6 +1,6 @@
 //! Tracks the brokers that have recently rejoined the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftsman_metadata::{BrokerState, MetadataImage};
@@ -14,6 +14,8 @@ const AVOIDED_FOR: Duration = Duration::from_secs(10);
 pub(super) struct Returns {
     /// When each broker that has ever been away was last seen to leave or to return.
     changed_at: BTreeMap<BrokerId, MonotonicTime>,
+    /// The brokers that have begun a controlled shutdown and were not unfenced since.
+    shut_down: BTreeSet<BrokerId>,
 }
 
 impl Returns {
@@ -21,7 +23,11 @@ impl Returns {
     pub(super) fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
         let knows_nothing = before.version == 0;
         self.changed_at.retain(|id, _| after.brokers.contains_key(id));
+        self.shut_down.retain(|id| after.brokers.contains_key(id) && !after.is_active(*id));
         for (id, broker) in &after.brokers {
+            if broker.state == BrokerState::ControlledShutdown {
+                self.shut_down.insert(*id);
+            }
             let is_fenced = broker.state == BrokerState::Fenced;
             let has_changed = match before.broker(*id) {
                 Some(known) if known.broker_epoch != broker.broker_epoch => true,
@@ -37,6 +43,10 @@ impl Returns {
                 self.changed_at.insert(*id, now);
             }
         }
+    }
+
+    pub(super) fn has_shut_down(&self, id: BrokerId) -> bool {
+        self.shut_down.contains(&id)
     }
 
     /// Whether clients that found the broker dead may not have connected to it since.

@@ -67,6 +67,8 @@ impl Bench {
             wants_fence: false,
             wants_shutdown: false,
             offline_directories: Vec::new(),
+            generations: Default::default(),
+            logs: Vec::new(),
         }
     }
 
@@ -146,7 +148,7 @@ impl Bench {
 
     /// Another controller becomes active.
     fn activate_other(&mut self) {
-        let entry = MetadataEntry { base_version: 0, records: decide::activate(BrokerId(2)) };
+        let entry = MetadataEntry { base_version: 0, records: decide::activate(BrokerId(2), None) };
         assert_eq!(self.log.replay(&entry), EntryOutcome::Applied);
     }
 }
@@ -168,6 +170,7 @@ pub(super) fn register(broker: i32) -> Request {
         missing: Vec::new(),
         log_durability: Durability::Flushed,
         is_cordoned: false,
+        generations: Default::default(),
     })
 }
 
@@ -211,7 +214,7 @@ fn nothing_is_decided_before_the_activation_is_applied() {
     bench.step(Event::LeadershipGained);
     let waiting = bench.ask(register(1));
     assert_eq!(bench.open.len(), 1);
-    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1)));
+    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), None));
     // Applied, but the image told here is older: still nothing.
     let (proposal, outcome) = bench.append();
     bench.step(Event::Proposed { proposal, outcome });
@@ -278,7 +281,7 @@ fn a_stale_entry_fails_all_dependent_requests_as_not_done() {
     bench.tell_image();
     bench.now = 200;
     bench.step(Event::Tick);
-    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1)));
+    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), None));
     bench.commit_all();
     assert_eq!(error_of(&bench.reply(waiting).0), ErrorCode::None);
 }
@@ -313,7 +316,7 @@ fn an_unknown_outcome_causes_a_new_activation() {
     assert_eq!(bench.reply(unknown).0, Err(NotDecided::Unknown));
     assert_eq!(bench.reply(behind).0, Err(NotDecided::NotActive));
     assert_eq!(bench.open.len(), 1);
-    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1)));
+    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), None));
     bench.commit();
     // Now it would come too late.
     assert_eq!(bench.log.replay(&late_entry), EntryOutcome::Stale);

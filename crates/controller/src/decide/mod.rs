@@ -20,10 +20,12 @@ use rand::Rng;
 
 pub use admin::{Forwarded, KafkaRequest, KafkaResponse};
 pub use brokers::directories::{AssignDirectories, DirectoryAssignment};
+pub use brokers::generations::stale_directories;
 pub use brokers::producer_ids::ProducerIdBlock;
 pub use brokers::registration::{RegisterBroker, Registered};
 pub use context::{
-    BrokerReference, ClusterSettings, Controllers, DecisionContext, Liveness, RequestError, TokenSettings,
+    BrokerReference, BrokerReports, ClusterSettings, Controllers, DecisionContext, Liveness, ReportedLog, RequestError,
+    TokenSettings,
 };
 pub use formation::{activate, form_cluster};
 pub use outcome::Outcome;
@@ -32,12 +34,13 @@ pub use partitions::balance::{
     LoadFigures, MOVES_AT_ONCE, ProposedMove, moves_under_way, propose_moves, settings_to_adopt,
 };
 pub use partitions::deleted::ReportRemovals;
+pub use partitions::outage::ELECTION_TIMEOUTS;
 pub use partitions::rebalance::{LEADERS_MOVED_AT_ONCE, is_imbalanced};
 pub use partitions::remote_logs::AlterRemoteLogs;
 pub use reply::Reply;
 pub use request::Request;
 
-use brokers::{directories, fencing, producer_ids, registration};
+use brokers::{directories, fencing, generations, producer_ids, registration};
 use partitions::{alter_partition, balance, deleted, rebalance, remote_logs};
 
 /// Decides a request. Nothing changes yet; the outcome says what to write.
@@ -54,6 +57,8 @@ pub fn decide(context: &DecisionContext<'_>, request: &Request, rng: &mut impl R
         Request::DirectoriesOffline { broker, directories } => {
             done(directories::offline(context, *broker, directories))
         }
+        Request::ElectLeaderless(partitions) => done(Ok(fencing::elect_again(context, partitions))),
+        Request::RecordGenerations => done(Ok(generations::record_all(context))),
         Request::AssignDirectories(request) => done(directories::assign(context, request)),
         Request::AlterPartition(request) => {
             Outcome::of(alter_partition::alter_partition(context, request), Reply::AlterPartition)

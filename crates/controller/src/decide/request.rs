@@ -1,4 +1,4 @@
-use raftsman_types::DirectoryId;
+use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use super::admin::Forwarded;
 use super::brokers::directories::AssignDirectories;
@@ -30,6 +30,10 @@ pub enum Request {
         broker: BrokerReference,
         directories: Vec<DirectoryId>,
     },
+    /// Repeats the elections of partitions without a leader. Requested by the controller itself.
+    ElectLeaderless(Vec<TopicIdPartition>),
+    /// Records the generations that brokers have reported. Requested by the controller itself.
+    RecordGenerations,
     /// A broker reports in which log directories its replicas are (KIP-858).
     AssignDirectories(AssignDirectories),
     /// A leader changes the ISR of its partitions (KIP-497, KIP-903, KIP-966).
@@ -66,6 +70,8 @@ impl Request {
             | Request::FenceStalled(_)
             | Request::ControlledShutdown(_)
             | Request::DirectoriesOffline { .. }
+            | Request::ElectLeaderless(_)
+            | Request::RecordGenerations
             | Request::AssignDirectories(_)
             | Request::ReportRemovals(_)
             | Request::ExpireDeletedTopics

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_metadata::{Generations, LogReport};
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
 
 use crate::decide::BrokerReference;
@@ -45,6 +46,10 @@ pub struct Heartbeat {
     pub wants_shutdown: bool,
     /// Log directories that went offline since the broker registered.
     pub offline_directories: Vec<DirectoryId>,
+    /// The generations of its online log directories.
+    pub generations: Generations,
+    /// Its logs of partitions without a leader that it has not reported on this stream yet.
+    pub logs: Vec<LogReport>,
 }
 
 /// The result of an attempt to connect. The driver gives up after [`super::PROBE_TIMEOUT`].

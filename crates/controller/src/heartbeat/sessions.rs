@@ -110,11 +110,6 @@ impl Sessions {
         }
     }
 
-    /// Whether a broker has reported that this log directory went offline.
-    pub fn is_offline(&self, broker: BrokerId, directory: DirectoryId) -> bool {
-        self.by_broker.get(&broker).is_some_and(|session| session.offline_directories.contains(&directory))
-    }
-
     pub fn is_stopping(&self, broker: BrokerId) -> bool {
         self.by_broker.get(&broker).is_some_and(|session| session.wants_shutdown)
     }

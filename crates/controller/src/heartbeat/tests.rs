@@ -103,6 +103,8 @@ fn heartbeat(sender: BrokerReference) -> Heartbeat {
         wants_fence: false,
         wants_shutdown: false,
         offline_directories: Vec::new(),
+        generations: Default::default(),
+        logs: Vec::new(),
     }
 }
 

@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
-use raftsman_metadata::{Durability, Listener, RemoteLogRequest};
-use raftsman_rpc::{ConvertError, caller_from_pb, controller as pb, features_from_pb, id_from_bytes, metadata};
+use raftsman_metadata::{Durability, Listener, LogReport, RemoteLogRequest};
+use raftsman_rpc::{
+    ConvertError, caller_from_pb, controller as pb, features_from_pb, generations_from_pb, id_from_bytes, metadata,
+};
 use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicId, TopicIdPartition,
 };
@@ -59,6 +61,7 @@ pub(super) fn register_broker(request: &pb::RegisterBrokerRequest) -> Result<Req
         missing: all(&request.missing, TopicIdPartition::try_from)?,
         log_durability: Durability::from(durability),
         is_cordoned: request.is_cordoned,
+        generations: generations_from_pb(&request.generations)?,
     }))
 }
 
@@ -69,6 +72,8 @@ pub(super) fn heartbeat(message: &pb::BrokerHeartbeat) -> Result<Heartbeat> {
         wants_fence: message.wants_fence,
         wants_shutdown: message.wants_shutdown,
         offline_directories: directories(&message.offline_directories)?,
+        generations: generations_from_pb(&message.generations)?,
+        logs: all(&message.logs, LogReport::try_from)?,
     })
 }
 

@@ -116,7 +116,6 @@ fn check_step(before: &MetadataImage, after: &MetadataImage) {
 }
 
 fn run_checked(world: &mut World, request: &Request) {
-    world.note_directories(request);
     let outcome = world.decide(request);
     assert_eq!(outcome.check(&world.image), Ok(()));
     for records in outcome.entries {

@@ -10,6 +10,7 @@ use crate::support::{World, directory, new_topic, registration, text};
 use raftsman_controller::decide::{
     AssignDirectories, ClusterSettings, DirectoryAssignment, KafkaRequest, ProposedMove, Request,
 };
+use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_configs::{self as replacing, AlterConfigsRequest};
@@ -47,7 +48,8 @@ pub(crate) fn pairs<'a>(words: &'a [&'a str]) -> Vec<(&'a str, &'a str)> {
     words.iter().filter_map(|word| word.split_once('=')).collect()
 }
 
-/// `register 1 start=2 rack=a disk=1 failed=1 clean boot=b written damaged=t-0 missing=t-1`
+/// `register 1 start=2 rack=a disk=1 failed=1 clean boot=b written damaged=t-0 missing=t-1
+/// generation=5 stopped-in=3`
 fn register(world: &World, words: &[&str]) -> Request {
     let id = number(words[1]);
     let given = |key: &str| pairs(words).into_iter().find(|(k, _)| *k == key).map(|(_, value)| value.to_owned());
@@ -78,6 +80,12 @@ fn register(world: &World, words: &[&str]) -> Request {
     }
     if words.contains(&"clean") {
         request.clean_shutdown_epoch = world.image.broker_epoch(BrokerId(id)).unwrap_or(BrokerEpoch::NONE);
+    }
+    if let Some(epoch) = given("stopped-in") {
+        request.clean_shutdown_epoch = BrokerEpoch(number(&epoch).into());
+    }
+    if let Some(generation) = given("generation") {
+        request.generations = request.directories.iter().map(|id| (*id, number(&generation) as u64)).collect();
     }
     if words.contains(&"written") {
         request.log_durability = Durability::Written;
@@ -241,6 +249,11 @@ fn request(world: &World, line: &str) -> Request {
         }
         "isr" => alter_isr(world, &words),
         "producer-ids" => Request::AllocateProducerIds(world.reference(number(words[1]))),
+        "elect-again" => {
+            let (topic, partition) = topic_partition(words[1]);
+            Request::ElectLeaderless(vec![world.at(topic, partition)])
+        }
+        "record-generations" => Request::RecordGenerations,
         "rebalance" => Request::RebalanceLeaders,
         // `balance t-0=4,2,3`: the balancer has planned these replicas.
         "balance" => {
@@ -286,6 +299,11 @@ fn perform(world: &mut World, line: &str, written: &mut String) {
         }
         "wait" => {
             world.wall_time.0 += i64::from(number(words[1]));
+            return;
+        }
+        "report" => return world.reports.perform(&words[1..]),
+        "level" => {
+            world.image.features.insert(RAFTSMAN_METADATA_VERSION.into(), number(words[1]) as i16);
             return;
         }
         "show" => {

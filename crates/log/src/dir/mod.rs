@@ -4,9 +4,11 @@
 mod checkpoints;
 mod clean_shutdown;
 mod for_kafka;
+mod generation;
 mod kept;
 mod meta_properties;
 mod partitions;
+mod position_file;
 mod replaying;
 mod survey;
 mod syncing;
@@ -15,6 +17,7 @@ pub use clean_shutdown::CleanShutdown;
 pub use kept::KeptPartition;
 pub use meta_properties::{Handover, MetaProperties};
 pub use partitions::PartitionDirectory;
+pub use position_file::{POSITION_FILE, read_position_file, write_position_file};
 pub use replaying::Replayed;
 pub use survey::{ConversionForecast, SurveyedReplica, is_in_use, survey, visit_records};
 

@@ -1,8 +1,13 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId};
 
 use crate::Durability;
+
+/// The generations of a broker's log directories. A generation is stored in its directory and only
+/// rises, so a lower one than before reveals that the directory was restored from an older copy.
+pub type Generations = BTreeMap<DirectoryId, u64>;
 
 /// The address that a broker advertises for one of its listeners.
 #[derive(Debug, Clone, PartialEq, Eq)]

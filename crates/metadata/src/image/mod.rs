@@ -1,5 +1,6 @@
 mod broker;
 mod deleted_topic;
+mod history;
 mod link;
 mod origin;
 mod partition;
@@ -9,11 +10,12 @@ mod users;
 
 use std::sync::Arc;
 
-use imbl::{OrdMap, OrdSet};
+use imbl::{OrdMap, OrdSet, Vector};
 use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, WallTime};
 
-pub use broker::{BrokerRegistration, BrokerState, Listener};
+pub use broker::{BrokerRegistration, BrokerState, Generations, Listener};
 pub use deleted_topic::DeletedTopic;
+pub use history::{Activation, Ancestry, MetadataPosition};
 pub use link::{Link, LinkSettings, Mirror, MirrorEnd, SourceProperties};
 pub use origin::KafkaOrigin;
 pub use partition::{PartitionImage, RecoveryState};
@@ -37,12 +39,16 @@ pub struct MetadataImage {
     pub origin: Option<KafkaOrigin>,
     /// The active controller's `node.id` and the version at which it became active.
     pub controller: Option<(BrokerId, u64)>,
+    /// The latest activations since level 4 was finalized, oldest first.
+    pub activations: Vector<Activation>,
     /// Finalized feature levels (KIP-584).
     pub features: OrdMap<Arc<str>, i16>,
     /// The features that each controller supported when it last reported them (KIP-919).
     pub controllers: OrdMap<BrokerId, Vec<FeatureRange>>,
     /// All registered brokers, including fenced ones.
     pub brokers: OrdMap<BrokerId, Arc<BrokerRegistration>>,
+    /// The generations that each broker's log directories are known to have reached.
+    pub generations: OrdMap<BrokerId, Arc<Generations>>,
     /// Ordered by id, so that decisions that iterate over topics are the same on every node.
     pub topics: OrdMap<TopicId, Arc<TopicImage>>,
     pub topic_ids: OrdMap<Arc<str>, TopicId>,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use raftsman_log::dir::{DirectoryError, LogDirectory};
+use raftsman_log::dir::DirectoryError;
 use raftsman_types::{MonotonicTime, TopicPartition};
 
 use crate::disk::directory::CheckpointedOffsets;
@@ -84,13 +84,11 @@ pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Part
     }
     let mut last = directory.checkpointed.lock();
     if last.as_ref() != Some(&offsets) {
-        // After a failure, the next interval tries again.
-        match write_changed(&directory.files, &offsets, last.as_ref()).inspect_err(|_| core.activity.note()) {
-            // Nothing is lost: with the older files, recovery after a crash only has more to check.
-            Err(error) if error.is_out_of_space() => return directory.out_of_space(),
-            Err(error) if error.is_out_of_files() => return directory.out_of_files(core, &error),
-            Err(error) => return directory.fail(core, &error),
-            Ok(()) => {}
+        // After a failure, the next interval tries again. Nothing is lost: with the older files,
+        // recovery after a crash only has more to check.
+        if let Err(error) = write_changed(directory, &offsets, last.as_ref()) {
+            core.activity.note();
+            return directory.write_failed(core, &error);
         }
         *last = Some(offsets);
     }
@@ -102,10 +100,11 @@ pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Part
 
 /// Writes the files whose content has changed.
 fn write_changed(
-    files: &LogDirectory,
+    directory: &Directory,
     now: &CheckpointedOffsets,
     last: Option<&CheckpointedOffsets>,
 ) -> Result<(), DirectoryError> {
+    let files = &directory.files;
     if last.is_none_or(|last| last.recovery_points != now.recovery_points) {
         files.write_recovery_points(&now.recovery_points)?;
     }
@@ -117,6 +116,7 @@ fn write_changed(
     }
     if last.is_none_or(|last| last.high_watermarks != now.high_watermarks) {
         files.write_high_watermarks(&now.high_watermarks)?;
+        directory.generation.advance(files)?;
     }
     Ok(())
 }

@@ -2,5 +2,6 @@
 
 pub(crate) mod absent;
 pub(crate) mod awaited;
+pub(crate) mod leaderless;
 pub(crate) mod record_times;
 pub(crate) mod shared;

@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_log::LogError;
-use raftsman_log::dir::LogDirectory;
+use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_types::{DirectoryId, LogLimiter, MonotonicTime, Offset, TopicPartition};
 
 use crate::disk::flush_queue::FlushQueue;
+use crate::disk::generation::Generation;
 use crate::disk::kept::KeptReplicas;
 use crate::disk::retired::RetiredReplicas;
 use crate::disk::space::{DiskSpace, SpaceLevel};
@@ -47,6 +48,7 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// because it may have the only copy of their last records.
     pub journal_pin: Mutex<()>,
     pub disk: DiskWatch,
+    pub generation: Generation,
     /// What its checkpoint files contain, if this process has written them.
     pub checkpointed: Mutex<Option<CheckpointedOffsets>>,
     /// Whether its checkpoint files will be written at the next tick.
@@ -84,7 +86,7 @@ pub(crate) struct CheckpointedOffsets {
 }
 
 impl<O: DirectoryOwner> Directory<O> {
-    pub fn new(id: DirectoryId, files: LogDirectory, owner: &Arc<O>) -> Self {
+    pub fn new(id: DirectoryId, files: LogDirectory, generation: u64, owner: &Arc<O>) -> Self {
         Directory {
             id,
             path: files.path().to_owned(),
@@ -94,6 +96,7 @@ impl<O: DirectoryOwner> Directory<O> {
             turns: TurnSchedule::default(),
             journal_pin: Mutex::default(),
             disk: DiskWatch::new(owner.config().disk_patience),
+            generation: Generation::new(generation),
             checkpointed: Mutex::default(),
             checkpoint_queued: AtomicBool::new(false),
             unopened: Mutex::default(),
@@ -146,6 +149,26 @@ impl<O: DirectoryOwner> Directory<O> {
     pub fn queue_checkpoint(self: &Arc<Self>, owner: &O) {
         if !self.checkpoint_queued.swap(true, Ordering::AcqRel) {
             owner.checkpoint_later(Arc::clone(self));
+        }
+    }
+
+    /// Raises the generation. If the disk is full, it stays as it is until the next checkpoint.
+    pub fn advance_generation(self: &Arc<Self>, owner: &O) {
+        if !self.is_offline()
+            && let Err(error) = self.generation.advance(&self.files)
+        {
+            self.write_failed(owner, &error);
+        }
+    }
+
+    /// Handles a failed write of one of the directory's own files.
+    pub fn write_failed(self: &Arc<Self>, owner: &O, error: &DirectoryError) {
+        if error.is_out_of_space() {
+            self.out_of_space();
+        } else if error.is_out_of_files() {
+            self.out_of_files(owner, error);
+        } else {
+            self.fail(owner, error);
         }
     }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod directory;
 pub(crate) mod flush_queue;
+pub(crate) mod generation;
 pub(crate) mod kept;
 pub(crate) mod log_memory;
 pub(crate) mod retired;

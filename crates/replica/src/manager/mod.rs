@@ -4,6 +4,7 @@ mod measuring;
 mod mirrors;
 pub(crate) mod moving;
 mod offsets;
+mod reports;
 mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -21,6 +22,7 @@ use tokio::time::Instant;
 
 use crate::bookkeeping::absent::{AbsentReplicas, DamagedReplica};
 use crate::bookkeeping::awaited::AwaitedReplicas;
+use crate::bookkeeping::leaderless::LeaderlessLogs;
 use crate::bookkeeping::record_times::RecordTimes;
 use crate::bookkeeping::shared::SharedPartitions;
 use crate::disk::log_memory::LogMemory;
@@ -68,6 +70,7 @@ pub(crate) struct Replicas {
     /// whose log start offsets such a write would otherwise overwrite.
     pub checkpointing: Mutex<()>,
     pub awaited: AwaitedReplicas,
+    pub leaderless: Mutex<LeaderlessLogs>,
     pub stuck_writes: watch::Sender<bool>,
     pub clean_shutdown_epoch: BrokerEpoch,
     pub drivers: Box<dyn Drivers>,

@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_log::{ActiveProducer, ReadError};
+use raftsman_metadata::LogSummary;
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, PartitionEpoch};
 
 use super::{Availability, Partition, Role};
@@ -68,6 +69,17 @@ impl Partition {
             offset_lag: (state.high_watermark - state.log.log_end_offset()).max(0),
             is_future: false,
         })
+    }
+
+    /// What an election compares; `None` if the replica is not online.
+    pub fn summarize_log(&self) -> Option<LogSummary> {
+        let state = self.state.lock();
+        let end = state.log.log_end_offset();
+        let latest = state.log.epoch_of(end - 1).map(|epoch| (epoch, end));
+        let previous = |(epoch, _): &(LeaderEpoch, Offset)| state.log.known_end_offset_for(LeaderEpoch(epoch.0 - 1));
+        let epochs = std::iter::successors(latest, previous).take(LogSummary::MAX_EPOCHS).collect();
+        let high_watermark = state.high_watermark.min(end);
+        (state.availability == Availability::Online).then_some(LogSummary { end, high_watermark, epochs })
     }
 
     /// The producers in its log, whether it leads or follows.

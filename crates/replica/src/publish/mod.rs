@@ -131,6 +131,7 @@ impl ReplicaManager {
             publishing.disks_inspected = true;
             let (at_start, me) = (!std::mem::replace(&mut publishing.was_ever_registered, true), self.inner.core.me());
             if at_start {
+                self.begin_generations(image);
                 self.resolve_copies(image);
                 self.inner.awaited.begin(publishing.shared.with(me), image, me);
             }
@@ -160,6 +161,7 @@ impl ReplicaManager {
             {
                 self.apply_state(*at, topic, state, image);
             }
+            self.update_log_report(*at, image);
         }
     }
 

@@ -83,6 +83,7 @@ impl ReplicaManager {
                 publishing: Mutex::default(),
                 checkpointing: Mutex::default(),
                 awaited: AwaitedReplicas::default(),
+                leaderless: Mutex::default(),
                 stuck_writes: watch::Sender::new(false),
                 clean_shutdown_epoch: opened.clean_shutdown_epoch,
                 drivers: Box::new(drivers),

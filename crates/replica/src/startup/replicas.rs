@@ -207,7 +207,8 @@ impl OpenedDirectory {
         self.find_gone(&files, &checkpoints, &found, &replayed.unmatched)?;
         let retired = files.retired_partitions()?;
         let copies = files.future_partitions()?;
-        let directory = Arc::new(Directory::new(id, files, core));
+        let generation = files.read_generation()?;
+        let directory = Arc::new(Directory::new(id, files, generation, core));
         for path in retired {
             match KeptPartition::of_path(&path) {
                 Some(kept) => directory.kept.add(kept),

@@ -7,6 +7,7 @@ mod caller;
 mod change;
 mod configs;
 mod deleted_topic;
+mod deletion;
 mod entry;
 mod link;
 mod partition;
@@ -14,6 +15,7 @@ mod quota;
 mod record;
 mod registration;
 mod remote_log;
+mod reports;
 #[cfg(test)]
 mod tests;
 mod users;
@@ -26,8 +28,10 @@ use raftsman_types::{BrokerId, DirectoryId, TopicId, TopicIdPartition, Uuid};
 use crate::metadata as pb;
 
 pub use caller::{UNNAMED_CALLER, caller_from_pb, caller_to_pb};
+pub use deletion::{suspensions_from_pb, suspensions_to_pb};
 pub use partition::{partition_from_pb, partition_to_pb};
 pub use registration::{features_from_pb, features_to_pb};
+pub use reports::{generations_from_pb, generations_to_pb};
 pub use users::{users_from_pb, users_to_pb};
 
 /// The layout version that this release writes and the only one it reads.

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
-use raftsman_metadata::{BrokerRegistration, KafkaOrigin, MetadataRecord, PartitionChange};
-use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
+use raftsman_metadata::{BrokerRegistration, KafkaOrigin, MetadataRecord, PartitionChange, PartitionImage};
+use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 
 use super::acl::{acl_from_pb, acl_to_pb};
 use super::configs::{config_from_pb, config_to_pb};
@@ -12,6 +12,7 @@ use super::deleted_topic::{
 use super::link::{link_from_pb, link_to_pb, mirror_from_pb, mirror_to_pb};
 use super::quota::{quota_from_pb, quota_to_pb};
 use super::remote_log::{remote_log_from_pb, remote_log_to_pb};
+use super::reports::{set_generations_from_pb, set_generations_to_pb};
 use super::users::{digest_from_pb, scram_from_pb, scram_to_pb, token_from_pb, token_to_pb};
 use super::{
     ConvertError, RECORD_VERSION, at_from_pb, features_from_pb, features_to_pb, id_bytes, id_from_bytes, narrow,
@@ -60,8 +61,8 @@ impl TryFrom<&pb::KafkaOrigin> for KafkaOrigin {
 
 fn kind_to_pb(record: &MetadataRecord) -> Kind {
     match record {
-        MetadataRecord::Activate { controller, epoch } => {
-            Kind::Activate(pb::Activate { controller: controller.0, epoch: *epoch })
+        MetadataRecord::Activate { controller, epoch, time } => {
+            Kind::Activate(pb::Activate { controller: controller.0, epoch: *epoch, time_ms: time.map(|time| time.0) })
         }
         MetadataRecord::FormCluster { cluster_id } => {
             Kind::FormCluster(pb::FormCluster { cluster_id: cluster_id.to_string() })
@@ -98,10 +99,8 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
             Kind::CreateTopic(pb::CreateTopic { name: name.to_string(), topic_id: id_bytes(topic_id.0) })
         }
         MetadataRecord::DeleteTopic { topic_id: id } => Kind::DeleteTopic(pb::DeleteTopic { topic_id: id_bytes(id.0) }),
-        MetadataRecord::CreatePartition { topic_id, partition, state } => Kind::CreatePartition(pb::CreatePartition {
-            at: Some(TopicIdPartition { topic_id: *topic_id, partition: *partition }.into()),
-            state: Some(partition_to_pb(state)),
-        }),
+        MetadataRecord::CreatePartition { topic_id, partition, state } => creation_to_pb(*topic_id, *partition, state),
+        MetadataRecord::SetGenerations { broker, generations } => set_generations_to_pb(*broker, generations),
         MetadataRecord::CreateAcl { id, acl } => Kind::CreateAcl(acl_to_pb(*id, acl)),
         MetadataRecord::DeleteAcl { id } => Kind::DeleteAcl(pb::DeleteAcl { id: id_bytes(*id) }),
         MetadataRecord::SetScramCredential { user, mechanism, credential } => {
@@ -150,7 +149,7 @@ impl TryFrom<pb::Record> for MetadataRecord {
 
 fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
     Ok(match kind {
-        Kind::Activate(r) => MetadataRecord::Activate { controller: BrokerId(r.controller), epoch: r.epoch },
+        Kind::Activate(r) => r.into(),
         Kind::FormCluster(r) => MetadataRecord::FormCluster { cluster_id: text(&r.cluster_id) },
         Kind::TakeOver(r) => MetadataRecord::TakeOver(r.try_into()?),
         Kind::SetFeatureLevel(r) => {
@@ -183,15 +182,8 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
             topic_id: topic_id("create_topic.topic_id", &r.topic_id)?,
         },
         Kind::DeleteTopic(r) => deletion_from_pb(r)?,
-        Kind::CreatePartition(r) => {
-            let at = at_from_pb("create_partition.at", r.at.as_ref())?;
-            let state = r.state.as_ref().ok_or(ConvertError::Missing("create_partition.state"))?;
-            MetadataRecord::CreatePartition {
-                topic_id: at.topic_id,
-                partition: at.partition,
-                state: Arc::new(partition_from_pb(state)?),
-            }
-        }
+        Kind::CreatePartition(r) => creation_from_pb(r)?,
+        Kind::SetGenerations(r) => set_generations_from_pb(r)?,
         Kind::CreateAcl(r) => acl_from_pb(r)?,
         Kind::DeleteAcl(r) => MetadataRecord::DeleteAcl { id: id_from_bytes("delete_acl.id", &r.id)? },
         Kind::SetScramCredential(r) => scram_from_pb(r)?,
@@ -214,6 +206,17 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
             next_producer_id: r.next_producer_id,
         },
     })
+}
+
+fn creation_to_pb(topic_id: TopicId, partition: i32, state: &PartitionImage) -> Kind {
+    let at = TopicIdPartition { topic_id, partition };
+    Kind::CreatePartition(pb::CreatePartition { at: Some(at.into()), state: Some(partition_to_pb(state)) })
+}
+
+fn creation_from_pb(record: &pb::CreatePartition) -> Result<MetadataRecord, ConvertError> {
+    let TopicIdPartition { topic_id, partition } = at_from_pb("create_partition.at", record.at.as_ref())?;
+    let state = record.state.as_ref().ok_or(ConvertError::Missing("create_partition.state"))?;
+    Ok(MetadataRecord::CreatePartition { topic_id, partition, state: Arc::new(partition_from_pb(state)?) })
 }
 
 fn deletion_from_pb(record: &pb::DeleteTopic) -> Result<MetadataRecord, ConvertError> {

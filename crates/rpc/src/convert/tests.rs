@@ -96,8 +96,8 @@ fn records() -> Vec<MetadataRecord> {
     let scram =
         |mechanism, credential| MetadataRecord::SetScramCredential { user: "ann".into(), mechanism, credential };
     vec![
-        MetadataRecord::Activate { controller: BrokerId(0), epoch: None },
-        MetadataRecord::Activate { controller: BrokerId(2), epoch: Some(0) },
+        MetadataRecord::Activate { controller: BrokerId(0), epoch: None, time: None },
+        MetadataRecord::Activate { controller: BrokerId(2), epoch: Some(0), time: Some(raftsman_types::WallTime(7)) },
         MetadataRecord::FormCluster { cluster_id: "c".into() },
         MetadataRecord::SetFeatureLevel { name: "metadata.version".into(), level: -3 },
         MetadataRecord::RegisterController { controller: broker, features: registration().features },
@@ -177,6 +177,7 @@ fn remote_logs_and_deleted_topics_survive_conversion() {
         MetadataRecord::KeepTopic { topic_id, deleted_at: WallTime(1), expires_at: WallTime(i64::MAX) },
         MetadataRecord::DropHolder { at, broker: BrokerId(3) },
         MetadataRecord::ForgetTopic { topic_id },
+        MetadataRecord::SetGenerations { broker: BrokerId(3), generations: Arc::new([(DirectoryId::LOST, 7)].into()) },
         MetadataRecord::MarkUndeleted { topic_id, partitions: 3 },
         MetadataRecord::SetAbandonedFolder { topic_id, deleted_at: Some(WallTime(0)) },
         MetadataRecord::SetAbandonedFolder { topic_id, deleted_at: None },
@@ -193,7 +194,7 @@ fn remote_logs_and_deleted_topics_survive_conversion() {
 
 #[test]
 fn records_of_a_newer_release_are_named() {
-    let known = pb::Record::from(&MetadataRecord::Activate { controller: BrokerId(1), epoch: None });
+    let known = pb::Record::from(&MetadataRecord::Activate { controller: BrokerId(1), epoch: None, time: None });
     let newer_layout = pb::Record { record_version: 2, ..known.clone() };
     assert_eq!(MetadataRecord::try_from(newer_layout), Err(ConvertError::UnknownRecordVersion(2)));
     // Field 4095 of a newer release's oneof: prost drops it and leaves no kind at all.

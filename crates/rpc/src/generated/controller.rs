@@ -52,6 +52,11 @@ pub struct RegisterBrokerRequest {
     /// Its file cordons all its log directories.
     #[prost(bool, tag = "15")]
     pub is_cordoned: bool,
+    /// The generation of each online log directory. Empty from earlier versions.
+    #[prost(message, repeated, tag = "16")]
+    pub generations: ::prost::alloc::vec::Vec<
+        super::super::metadata::v1::DirectoryGeneration,
+    >,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RegisterBrokerReply {
@@ -66,7 +71,7 @@ pub struct RegisterBrokerReply {
     #[prost(string, tag = "4")]
     pub cluster_id: ::prost::alloc::string::String,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct BrokerHeartbeat {
     #[prost(message, optional, tag = "1")]
     pub sender: ::core::option::Option<Sender>,
@@ -80,6 +85,42 @@ pub struct BrokerHeartbeat {
     /// Directories that went offline since registration.
     #[prost(bytes = "bytes", repeated, tag = "5")]
     pub offline_directories: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The generation of each online log directory. Empty from earlier versions.
+    #[prost(message, repeated, tag = "6")]
+    pub generations: ::prost::alloc::vec::Vec<
+        super::super::metadata::v1::DirectoryGeneration,
+    >,
+    /// The sender's logs of partitions without a leader. Each is sent once on a stream.
+    #[prost(message, repeated, tag = "7")]
+    pub logs: ::prost::alloc::vec::Vec<LogReport>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LogReport {
+    #[prost(message, optional, tag = "1")]
+    pub at: ::core::option::Option<super::super::metadata::v1::TopicIdPartition>,
+    /// The epoch in which the partition has no leader.
+    #[prost(int32, tag = "2")]
+    pub leader_epoch: i32,
+    /// Absent: the broker has no usable replica.
+    #[prost(message, optional, tag = "3")]
+    pub log: ::core::option::Option<LogSummary>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LogSummary {
+    #[prost(int64, tag = "1")]
+    pub end: i64,
+    #[prost(int64, tag = "2")]
+    pub high_watermark: i64,
+    /// The last leader epochs that have records, the latest first.
+    #[prost(message, repeated, tag = "3")]
+    pub epochs: ::prost::alloc::vec::Vec<EpochEnd>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EpochEnd {
+    #[prost(int32, tag = "1")]
+    pub epoch: i32,
+    #[prost(int64, tag = "2")]
+    pub end: i64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BrokerHeartbeatReply {
@@ -109,6 +150,72 @@ pub struct WatchMetadataRequest {
     /// The version the watcher has; 0 for none.
     #[prost(uint64, tag = "3")]
     pub from_version: u64,
+    /// Identifies the history of that version. If it is not the active controller's, the stream ends
+    /// with FAILED_PRECONDITION. Absent from release 0.2.0.
+    #[prost(message, optional, tag = "40")]
+    pub position: ::core::option::Option<MetadataPosition>,
+}
+/// A version of the metadata, and the last activation of a controller before it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MetadataPosition {
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    #[prost(int32, tag = "2")]
+    pub controller: i32,
+    #[prost(uint64, tag = "3")]
+    pub controller_epoch: u64,
+    #[prost(int64, optional, tag = "4")]
+    pub activated_ms: ::core::option::Option<i64>,
+}
+/// A reason not to delete. Also stored on disk.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Suspension {
+    #[prost(fixed64, tag = "1")]
+    pub id: u64,
+    /// Absent once an operator has confirmed it.
+    #[prost(string, optional, tag = "2")]
+    pub message: ::core::option::Option<::prost::alloc::string::String>,
+    /// Otherwise the cause is that logs are newer than the metadata.
+    #[prost(bool, tag = "3")]
+    pub is_second_writer: bool,
+}
+/// The file raftsman-metadata-position in a log directory, after a CRC-32C.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StoredPosition {
+    #[prost(string, tag = "1")]
+    pub cluster_id: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "2")]
+    pub position: ::core::option::Option<MetadataPosition>,
+    #[prost(message, repeated, tag = "3")]
+    pub suspensions: ::prost::alloc::vec::Vec<Suspension>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct CheckDeletionRequest {
+    #[prost(message, optional, tag = "1")]
+    pub sender: ::core::option::Option<Sender>,
+    #[prost(int64, tag = "2")]
+    pub wall_time_ms: i64,
+    #[prost(message, repeated, tag = "3")]
+    pub suspensions: ::prost::alloc::vec::Vec<Suspension>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct CheckDeletionReply {
+    /// Those of all brokers.
+    #[prost(message, repeated, tag = "1")]
+    pub suspensions: ::prost::alloc::vec::Vec<Suspension>,
+    /// Absent while too few nodes have reported their time, or no majority of the clocks agrees.
+    #[prost(int64, optional, tag = "2")]
+    pub majority_time_ms: ::core::option::Option<i64>,
+    /// The clocks that are far from the majority's or, without one, from the active controller's.
+    #[prost(message, repeated, tag = "3")]
+    pub skews: ::prost::alloc::vec::Vec<ClockSkew>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ClockSkew {
+    #[prost(int32, tag = "1")]
+    pub node_id: i32,
+    #[prost(sint64, tag = "2")]
+    pub ahead_ms: i64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct MetadataUpdate {
@@ -975,6 +1082,33 @@ pub mod controller_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// A broker compares its clock with the other nodes', and exchanges the reasons not to delete.
+        pub async fn check_deletion(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CheckDeletionRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CheckDeletionReply>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/raftsman.controller.v1.Controller/CheckDeletion",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("raftsman.controller.v1.Controller", "CheckDeletion"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -1091,6 +1225,14 @@ pub mod controller_server {
             request: tonic::Request<super::DescribeQuorumRequest>,
         ) -> std::result::Result<
             tonic::Response<super::DescribeQuorumReply>,
+            tonic::Status,
+        >;
+        /// A broker compares its clock with the other nodes', and exchanges the reasons not to delete.
+        async fn check_deletion(
+            &self,
+            request: tonic::Request<super::CheckDeletionRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CheckDeletionReply>,
             tonic::Status,
         >;
     }
@@ -1705,6 +1847,51 @@ pub mod controller_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = DescribeQuorumSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/raftsman.controller.v1.Controller/CheckDeletion" => {
+                    #[allow(non_camel_case_types)]
+                    struct CheckDeletionSvc<T: Controller>(pub Arc<T>);
+                    impl<
+                        T: Controller,
+                    > tonic::server::UnaryService<super::CheckDeletionRequest>
+                    for CheckDeletionSvc<T> {
+                        type Response = super::CheckDeletionReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CheckDeletionRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Controller>::check_deletion(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CheckDeletionSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

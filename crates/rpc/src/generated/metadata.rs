@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -83,6 +83,8 @@ pub mod record {
         SetLink(super::SetLink),
         #[prost(message, tag = "32")]
         SetMirror(super::SetMirror),
+        #[prost(message, tag = "33")]
+        SetGenerations(super::SetGenerations),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -93,6 +95,9 @@ pub struct Activate {
     /// entry.
     #[prost(uint64, optional, tag = "2")]
     pub epoch: ::core::option::Option<u64>,
+    /// Distinguishes activations with the same epoch in different histories. From level 4.
+    #[prost(int64, optional, tag = "40")]
+    pub time_ms: ::core::option::Option<i64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FormCluster {
@@ -171,6 +176,21 @@ pub struct BrokerRegistration {
     /// that is altered.
     #[prost(bool, tag = "13")]
     pub is_cordoned: bool,
+}
+/// A number in a log directory that only rises, unless the directory is restored from a copy.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DirectoryGeneration {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub directory: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "2")]
+    pub generation: u64,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SetGenerations {
+    #[prost(int32, tag = "1")]
+    pub broker: i32,
+    #[prost(message, repeated, tag = "2")]
+    pub generations: ::prost::alloc::vec::Vec<DirectoryGeneration>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ControllerRegistration {

@@ -107,6 +107,11 @@ pub struct AppendEntriesRequest {
     pub entries: ::prost::alloc::vec::Vec<Entry>,
     #[prost(message, optional, tag = "5")]
     pub leader_commit: ::core::option::Option<LogId>,
+    #[prost(message, repeated, tag = "6")]
+    pub acknowledged: ::prost::alloc::vec::Vec<Acknowledgement>,
+    /// As in `LogReport`.
+    #[prost(uint64, tag = "7")]
+    pub reformed_at_ms: u64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AppendEntriesReply {
@@ -189,8 +194,57 @@ pub struct LogPositionReply {
     #[prost(message, optional, tag = "1")]
     pub last_log_id: ::core::option::Option<LogId>,
 }
+/// The newest committed entry that a member is known to have had on its disk. Also stored.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DescribeMemberRequest {}
+pub struct Acknowledgement {
+    #[prost(uint64, tag = "1")]
+    pub raft_id: u64,
+    #[prost(message, optional, tag = "2")]
+    pub log_id: ::core::option::Option<LogId>,
+}
+/// A committed entry, by which two members compare their histories.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Checkpoint {
+    #[prost(message, optional, tag = "1")]
+    pub log_id: ::core::option::Option<LogId>,
+    /// Of this entry and a few before it. Absent if they have been purged.
+    #[prost(uint32, optional, tag = "2")]
+    pub checksum: ::core::option::Option<u32>,
+}
+/// The state of a member's log, by which members detect a rollback.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LogReport {
+    /// Drawn at each start. A copy of a node has the same Raft id, but another process id.
+    #[prost(uint64, tag = "1")]
+    pub process_id: u64,
+    /// When the quorum was last re-formed from one controller. 0 if it never was.
+    #[prost(uint64, tag = "2")]
+    pub reformed_at_ms: u64,
+    /// It is the leader, and a majority responds to it.
+    #[prost(bool, tag = "3")]
+    pub leads: bool,
+    /// It withholds its vote because its log is outdated.
+    #[prost(bool, tag = "4")]
+    pub abstains: bool,
+    #[prost(message, optional, tag = "5")]
+    pub last_log_id: ::core::option::Option<LogId>,
+    #[prost(uint64, repeated, tag = "6")]
+    pub voters: ::prost::alloc::vec::Vec<u64>,
+    #[prost(uint64, repeated, tag = "7")]
+    pub learners: ::prost::alloc::vec::Vec<u64>,
+    #[prost(message, repeated, tag = "8")]
+    pub acknowledged: ::prost::alloc::vec::Vec<Acknowledgement>,
+    /// These two are set only if the request has a checkpoint.
+    #[prost(message, optional, tag = "9")]
+    pub committed: ::core::option::Option<Checkpoint>,
+    #[prost(enumeration = "Comparison", tag = "10")]
+    pub comparison: i32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DescribeMemberRequest {
+    #[prost(message, optional, tag = "1")]
+    pub committed: ::core::option::Option<Checkpoint>,
+}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Member {
     #[prost(uint64, tag = "1")]
@@ -224,6 +278,12 @@ pub struct Member {
     pub first_users: ::prost::alloc::vec::Vec<
         super::super::metadata::v1::SetScramCredential,
     >,
+    /// Its clock. Absent from release 0.2.0.
+    #[prost(int64, optional, tag = "40")]
+    pub wall_time_ms: ::core::option::Option<i64>,
+    /// Absent from release 0.2.0 and earlier.
+    #[prost(message, optional, tag = "11")]
+    pub log: ::core::option::Option<LogReport>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PromiseRequest {
@@ -264,6 +324,39 @@ pub struct JoinReply {
     /// The leader, if the receiver is not the leader and knows it.
     #[prost(message, optional, tag = "3")]
     pub leader: ::core::option::Option<MemberNode>,
+}
+/// How a log relates to another member's `Checkpoint`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Comparison {
+    /// The log contains the checkpoint, or has been purged beyond it.
+    Compatible = 0,
+    /// The log does not contain the checkpoint yet.
+    Behind = 1,
+    /// The log has committed entries that contradict the checkpoint.
+    Diverged = 2,
+}
+impl Comparison {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Compatible => "COMPARISON_COMPATIBLE",
+            Self::Behind => "COMPARISON_BEHIND",
+            Self::Diverged => "COMPARISON_DIVERGED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "COMPARISON_COMPATIBLE" => Some(Self::Compatible),
+            "COMPARISON_BEHIND" => Some(Self::Behind),
+            "COMPARISON_DIVERGED" => Some(Self::Diverged),
+            _ => None,
+        }
+    }
 }
 /// Generated client implementations.
 pub mod raft_client {

@@ -3,7 +3,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_metadata::{Durability, MetadataImage};
+use raftsman_metadata::{Durability, Generations, LogReport, MetadataImage};
 use raftsman_rpc::controller::{BrokerHeartbeatReply, RegisterBrokerReply, RegisterBrokerRequest};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicId, TopicIdPartition, Uuid};
 use tokio::runtime::Handle;
@@ -62,6 +62,20 @@ impl SessionObserver for Epochs {
     fn missing(&self) -> MissingReplicas {
         self.missing.lock().clone()
     }
+
+    fn generations(&self) -> Generations {
+        Generations::new()
+    }
+
+    fn has_log_reports(&self) -> bool {
+        false
+    }
+
+    fn take_log_reports(&self) -> Vec<LogReport> {
+        Vec::new()
+    }
+
+    fn resend_log_reports(&self) {}
 }
 
 impl Drop for Running {

@@ -1,9 +1,10 @@
 //! Keeps track of the log directories that replicas are in, and handles lost directories (KIP-858).
 
-use raftsman_metadata::{MetadataRecord, PartitionImage};
+use raftsman_metadata::{BrokerRegistration, MetadataRecord, PartitionImage};
 use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use super::fencing::elect_leaderless;
+use super::registration::MAX_DIRECTORIES;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 use crate::decide::partitions::election::{
     Election, Target, change_between, directory_of, is_in_missing_directory, partitions_where, without,
@@ -24,9 +25,10 @@ pub struct DirectoryAssignment {
     pub failed: bool,
 }
 
-/// Removes replicas in directories that went offline from ISR and ELR. A failed directory often
-/// works again after a restart. So the last leader remains recorded (KIP-966); otherwise a
-/// partition whose other replicas are gone could never get a leader again.
+/// Removes replicas in directories that went offline from ISR and ELR, and records the failure in the
+/// broker's registration. A failed directory often works again after a restart. So the last leader
+/// remains recorded (KIP-966); otherwise a partition whose other replicas are gone could never get a
+/// leader again.
 pub(in crate::decide) fn offline(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
@@ -48,7 +50,19 @@ pub(in crate::decide) fn offline(
             draft.may_split();
         }
     }
+    if let Some(registration) = context.image.broker(id).and_then(|before| with_failed(before, directories)) {
+        draft.push(MetadataRecord::RegisterBroker(registration.into()));
+    }
     Ok(draft.finish(()))
+}
+
+/// The registration after these directories have failed. `None` if it already has them as offline.
+fn with_failed(before: &BrokerRegistration, failed: &[DirectoryId]) -> Option<BrokerRegistration> {
+    let mut after = before.clone();
+    after.directories.retain(|directory| !failed.contains(directory));
+    after.offline_directories.extend(failed.iter().filter(|directory| !before.offline_directories.contains(directory)));
+    after.offline_directories.truncate(MAX_DIRECTORIES);
+    (after != *before).then_some(after)
 }
 
 /// Records which replicas a broker has in which directories. Replicas in a directory that has

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use raftsman_metadata::{BrokerState, MetadataRecord, PartitionImage, TopicImage};
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, TopicIdPartition};
 
+use super::generations;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 use crate::decide::partitions::election::{Election, Target, partitions_where, without};
 use crate::decide::partitions::rebalance::LEADERS_MOVED_AT_ONCE;
@@ -84,6 +85,7 @@ fn deactivate(
     let mut draft = Draft::new(context.image);
     let state = context.image.broker(broker.broker).map(|registration| registration.state);
     if state.is_some_and(&concerns) {
+        generations::record(context, &mut draft, broker.broker);
         leave(context, &mut draft, broker.broker, Absence::Temporary);
         draft.push(last(broker));
     }
@@ -124,11 +126,22 @@ pub(in crate::decide) fn unfence(
     let mut draft = Draft::new(context.image);
     let is_fenced = context.image.broker(broker.broker).is_some_and(|b| b.state == BrokerState::Fenced);
     if is_fenced {
+        generations::record(context, &mut draft, broker.broker);
         draft.push(MetadataRecord::UnfenceBroker { broker: broker.broker, broker_epoch: broker.broker_epoch });
         let waiting = partitions_where(draft.image(), |p| p.leader.is_none() && p.has_replica(broker.broker));
         elect_leaderless(context, &mut draft, waiting);
     }
     Ok(draft.finish(()))
+}
+
+/// Repeats the elections of these partitions, because logs were reported or a wait has ended.
+pub(in crate::decide) fn elect_again(context: &DecisionContext<'_>, partitions: &[TopicIdPartition]) -> Decision<()> {
+    let image = context.image;
+    let leaderless = partitions.iter().filter(|at| image.partition(**at).is_some_and(|state| state.leader.is_none()));
+    let leaderless = leaderless.filter_map(|at| Some((Arc::clone(image.topic(at.topic_id)?), at.partition)));
+    let mut draft = Draft::new(image);
+    elect_leaderless(context, &mut draft, leaderless.collect());
+    draft.finish(())
 }
 
 /// Elects leaders for these partitions, which have none, where that is possible now.

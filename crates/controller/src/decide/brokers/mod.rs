@@ -2,5 +2,6 @@
 
 pub(super) mod directories;
 pub(super) mod fencing;
+pub(super) mod generations;
 pub(super) mod producer_ids;
 pub(super) mod registration;

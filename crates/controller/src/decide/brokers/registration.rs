@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use raftsman_metadata::features::{self, FeatureRange};
 use raftsman_metadata::{
-    BrokerRegistration, BrokerState, ConfigResource, Durability, Listener, MetadataImage, MetadataRecord,
-    PartitionImage,
+    BrokerRegistration, BrokerState, ConfigResource, Durability, Generations, Listener, MetadataImage, MetadataRecord,
+    PartitionImage, RecoveryState,
 };
 use raftsman_settings::{node, topic};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition};
 
+use super::generations::stale_directories;
 use crate::decide::context::{Decision, DecisionContext, Draft, Liveness, RequestError, refusal};
 use crate::decide::partitions::deleted::held_by;
 use crate::decide::partitions::election::{
@@ -18,7 +19,7 @@ use crate::decide::partitions::election::{
 };
 
 const MAX_LISTENERS: usize = 64;
-const MAX_DIRECTORIES: usize = 1024;
+pub(super) const MAX_DIRECTORIES: usize = 1024;
 const MAX_FEATURES: usize = 256;
 const MAX_NAME_BYTES: usize = 1024;
 
@@ -50,6 +51,8 @@ pub struct RegisterBroker {
     pub log_durability: Durability,
     /// Whether its file cordons all its log directories.
     pub is_cordoned: bool,
+    /// The generations of its online log directories. Empty from earlier versions.
+    pub generations: Generations,
 }
 
 /// A successful registration.
@@ -67,6 +70,8 @@ enum ReplicaState {
     Unsure,
     /// Its directory is missing, and may return.
     Detached,
+    /// Its directory is an older copy. The replica is intact, but lacks whatever was written since.
+    Stale,
     /// It lacks records.
     Lost,
 }
@@ -74,6 +79,7 @@ enum ReplicaState {
 struct ReportedLosses {
     damaged: BTreeSet<TopicIdPartition>,
     missing: BTreeSet<TopicIdPartition>,
+    stale: BTreeSet<DirectoryId>,
 }
 
 pub(in crate::decide) fn register(
@@ -177,6 +183,7 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
     let mut texts = texts.chain([&request.boot_id]).chain(&request.rack);
     if request.listeners.len() > MAX_LISTENERS
         || directories.len().saturating_add(request.offline_directories) > MAX_DIRECTORIES
+        || request.generations.len() > MAX_DIRECTORIES
         || request.features.len() > MAX_FEATURES
         || texts.any(|text| text.len() > MAX_NAME_BYTES)
     {
@@ -227,6 +234,7 @@ fn withdraw_replicas(
     let losses = ReportedLosses {
         damaged: request.damaged.iter().copied().collect(),
         missing: request.missing.iter().copied().collect(),
+        stale: stale_directories(context.image, context.reports, request),
     };
     let is_from_kafka = context.image.origin.zip(present).is_some_and(|(origin, it)| origin.is_source_of(it));
     for (topic, partition) in partitions_where(context.image, |p| p.has_replica(id)) {
@@ -237,13 +245,18 @@ fn withdraw_replicas(
         match replica_state {
             ReplicaState::Kept => {}
             ReplicaState::Unsure | ReplicaState::Detached => wanted.unsure.push(id),
-            ReplicaState::Lost => wanted.lost.push(id),
+            ReplicaState::Stale | ReplicaState::Lost => wanted.lost.push(id),
         }
         let image = draft.image();
         let election = Election { context, draft, acceptable: &|other| other != id && image.is_active(other) };
         let settled = election.change_for(&topic, partition, before, &wanted);
         let mut after = settled.as_ref().map_or_else(|| before.as_ref().clone(), |change| change.applied_to(before));
         record_directory(&mut after, request, &replica_state);
+        let was_awaited = before.holders().contains(&id) || before.last_known_leader == Some(id);
+        if matches!(replica_state, ReplicaState::Stale) && was_awaited && after.leader.is_none() {
+            // If no eligible replica returns, the partition recovers by comparing all its replicas.
+            after.recovery_state = RecoveryState::Recovering;
+        }
         let weakest =
             image.durability_of(&topic.name, &after.replicas).min(broker_durability(image, &topic.name, request));
         after.durability = before.durability.min(weakest);
@@ -257,7 +270,7 @@ fn withdraw_replicas(
         let is_dropped = match replica_state(request, &losses, at, present, state, is_from_kafka) {
             ReplicaState::Kept => false,
             // The last one stays, as the last known leader of a live partition does.
-            ReplicaState::Unsure | ReplicaState::Detached => state.holders().len() > 1,
+            ReplicaState::Unsure | ReplicaState::Detached | ReplicaState::Stale => state.holders().len() > 1,
             ReplicaState::Lost => true,
         };
         if is_dropped {
@@ -298,6 +311,9 @@ fn replica_state(
     if directory_is_gone && !some_failed {
         // Without the directory's id, its return could not be recognized.
         return if known == DirectoryId::ZERO { ReplicaState::Lost } else { ReplicaState::Detached };
+    }
+    if losses.stale.contains(&known) || (known == DirectoryId::ZERO && !losses.stale.is_empty()) {
+        return ReplicaState::Stale;
     }
     if directory_is_gone || losses.missing.contains(&at) {
         return ReplicaState::Unsure;

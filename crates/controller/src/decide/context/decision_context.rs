@@ -1,8 +1,9 @@
 use raftsman_metadata::{Authorizer, MetadataImage};
 use raftsman_quota::Balance;
-use raftsman_types::{BrokerId, DirectoryId, WallTime};
+use raftsman_types::{BrokerId, WallTime};
 
 use super::controllers::Controllers;
+use super::reports::BrokerReports;
 use super::settings::ClusterSettings;
 
 /// Everything that a decision may depend on.
@@ -21,8 +22,7 @@ pub struct DecisionContext<'a> {
     pub is_just_back: &'a dyn Fn(BrokerId) -> bool,
     /// Whether a broker has asked for a controlled shutdown.
     pub is_stopping: &'a dyn Fn(BrokerId) -> bool,
-    /// Whether a broker has reported that one of its log directories went offline.
-    pub is_offline: &'a dyn Fn(BrokerId, DirectoryId) -> bool,
+    pub reports: &'a dyn BrokerReports,
     /// The tokens that a forwarded request's client has for partitions. `None` if it has no quota.
     pub mutations: Option<Balance>,
 }

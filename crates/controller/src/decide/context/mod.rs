@@ -5,6 +5,7 @@ mod controllers;
 mod decision_context;
 mod draft;
 mod refusal;
+mod reports;
 mod settings;
 
 pub use controllers::Controllers;
@@ -13,4 +14,5 @@ pub use decision_context::{DecisionContext, Liveness};
 pub(super) use draft::{Decision, Draft};
 pub use refusal::{BrokerReference, RequestError};
 pub(super) use refusal::{check_not_mirrored, check_sender, refusal};
+pub use reports::{BrokerReports, ReportedLog};
 pub use settings::{ClusterSettings, TokenSettings};

@@ -99,7 +99,7 @@ fn alter_one(
         return Ok(Some(PartitionChange { topic_id, partition, bump_leader_epoch: true, ..Default::default() }));
     }
     check_epochs(sender.broker, before, wanted)?;
-    check_members(context, image, sender, before, wanted)?;
+    check_members(image, sender, before, wanted)?;
     let isr: Vec<BrokerId> = wanted.new_isr.iter().map(|member| member.broker).collect();
     let is_same = isr.len() == before.isr.len() && isr.iter().all(|id| before.isr.contains(id));
     let isr = if is_same { before.isr.clone() } else { isr };
@@ -136,7 +136,6 @@ fn check_epochs(sender: BrokerId, before: &PartitionImage, wanted: &PartitionIsr
 }
 
 fn check_members(
-    context: &DecisionContext<'_>,
     image: &MetadataImage,
     sender: BrokerReference,
     before: &PartitionImage,
@@ -164,7 +163,7 @@ fn check_members(
         image.broker(member.broker).is_some_and(|b| {
             b.broker_epoch == member.broker_epoch
                 && b.state == BrokerState::Unfenced
-                && !is_directory_offline(context, b, before)
+                && !is_directory_offline(b, before)
         })
     };
     if members.iter().all(is_eligible) { Ok(()) } else { Err(ErrorCode::IneligibleReplica) }

@@ -12,7 +12,7 @@ use raftsman_metadata::{
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode, PartitionEpoch, TopicId, TopicIdPartition, WallTime};
 
 use super::assignment::{MAX_PARTITIONS_PER_REQUEST, check_limits};
-use super::election::{Election, Target, directory_of, is_directory_offline, without};
+use super::election::{Election, Target, directory_of, without};
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, refusal};
 
 /// Beyond these numbers the oldest deleted topics expire early.
@@ -54,13 +54,13 @@ fn abandon_folder(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {
     }
 }
 
-/// Forgets the deleted topics whose time is over, and the oldest ones while there are too many.
-pub(in crate::decide) fn expire(context: &DecisionContext<'_>, draft: &mut Draft) {
+/// Forgets the oldest deleted topics while there are too many, and those whose time is over at `now`.
+pub(in crate::decide) fn expire(now: Option<WallTime>, draft: &mut Draft) {
     let mut newest_first: Vec<_> = draft.image().deleted_topics.values().cloned().collect();
     newest_first.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
     let (mut topics, mut partitions) = (0, 0);
     for deleted in newest_first {
-        let is_over = deleted.expires_at <= context.wall_time;
+        let is_over = now.is_some_and(|now| deleted.expires_at <= now);
         if !is_over {
             (topics, partitions) = (topics + 1, partitions + deleted.topic.partitions.len());
         }
@@ -76,7 +76,7 @@ pub(in crate::decide) fn expire(context: &DecisionContext<'_>, draft: &mut Draft
 
 pub(in crate::decide) fn expire_topics(context: &DecisionContext<'_>) -> Decision<()> {
     let mut draft = Draft::new(context.image);
-    expire(context, &mut draft);
+    expire(Some(context.wall_time), &mut draft);
     draft.finish(())
 }
 
@@ -85,7 +85,7 @@ fn ready_holders(context: &DecisionContext<'_>, state: &PartitionImage) -> Vec<B
     let is_ready = |id: &BrokerId| {
         let directory = directory_of(state, *id).unwrap_or(DirectoryId::ZERO);
         let broker = context.image.broker(*id).filter(|_| context.image.is_active(*id));
-        broker.is_some_and(|broker| broker.reaches(directory) && !is_directory_offline(context, broker, state))
+        broker.is_some_and(|broker| broker.reaches(directory))
     };
     state.holders().into_iter().filter(is_ready).collect()
 }

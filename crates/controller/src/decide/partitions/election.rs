@@ -1,14 +1,15 @@
-//! Decides a partition's leader, ISR and eligible leader replicas (KIP-966).
+//! Decides a partition's leader, ISR and eligible leader replicas (KIP-966). `outage` continues an
+//! election in which no in-sync replica can lead.
 
 use std::sync::Arc;
 
 use raftsman_metadata::{
-    BrokerRegistration, BrokerState, Durability, MetadataImage, PartitionChange, PartitionImage, RecoveryState,
-    TopicImage, features,
+    BrokerRegistration, Durability, MetadataImage, PartitionChange, PartitionImage, RecoveryState, TopicImage, features,
 };
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 
-use crate::decide::context::{DecisionContext, Draft, Liveness};
+use super::outage::Outage;
+use crate::decide::context::{DecisionContext, Draft};
 
 /// The wanted leader and members of a partition. Whether they are possible is checked later.
 #[derive(Debug, Clone, Default)]
@@ -24,6 +25,8 @@ pub(in crate::decide) struct Target {
     pub leader: Option<BrokerId>,
     /// Whether any replica may lead if none has all records, whatever the topic's settings say.
     pub unclean: bool,
+    /// Whether the partition must not be left without a leader to wait for the replicas' logs.
+    pub is_immediate: bool,
 }
 
 /// The inputs of an election: the brokers that may lead, and the metadata.
@@ -48,11 +51,16 @@ impl Election<'_> {
         let mut after = before.clone();
         after.isr.clone_from(&wanted.isr);
         after.elr = self.eligible(topic, before, &after.isr, wanted);
-        self.elect(topic, before, &mut after, wanted);
+        let is_unclean = self.elect((topic, partition), before, &mut after, wanted);
         if before.leader.is_none() && after.leader.is_some() {
             self.forget_missing_directories(&mut after);
         }
-        change_between(topic, partition, before, &after)
+        let mut change = change_between(topic, partition, before, &after)?;
+        if is_unclean {
+            // The record marks an unclean election even if the partition was already recovering.
+            change.recovery_state = Some(RecoveryState::Recovering);
+        }
+        Some(change)
     }
 
     /// The ISR size at which the ELR is emptied. With the feature at level 0 only the last in-sync
@@ -80,31 +88,36 @@ impl Election<'_> {
         before.replicas.iter().filter(|id| was_sure(id) && !isr.contains(id) && !is_unsure(id)).copied().collect()
     }
 
-    /// Tries the stages in order: ISR, ELR, last known leader, unclean election.
-    fn elect(&self, topic: &TopicImage, before: &PartitionImage, after: &mut PartitionImage, wanted: &Target) {
+    /// Tries the stages in order: ISR, ELR, last known leader, unclean election. Returns whether it
+    /// has elected a leader that may lack committed records.
+    fn elect(
+        &self,
+        partition: (&TopicImage, i32),
+        before: &PartitionImage,
+        after: &mut PartitionImage,
+        wanted: &Target,
+    ) -> bool {
         after.leader = self.in_sync_candidate(before, &after.isr, wanted);
         if after.leader.is_some() {
             after.last_known_leader = None;
-            return;
+            return false;
         }
         // No member of the ISR can lead. All members have every committed record, so they become
         // eligible.
+        let outage = Outage::new(self, partition, before, wanted);
+        let is_eligible = |id: &BrokerId| after.isr.contains(id) || after.elr.contains(id);
         after.elr =
-            before.replicas.iter().filter(|id| after.isr.contains(id) || after.elr.contains(id)).copied().collect();
+            before.replicas.iter().copied().filter(|id| is_eligible(id) && !outage.is_proven_incomplete(*id)).collect();
         after.isr.clear();
         // A reassignment may have taken the last leader's replica away.
         let still_has_it = |id: &BrokerId| before.has_replica(*id) && !wanted.lost.contains(id);
         after.last_known_leader = before.leader.or(before.last_known_leader).filter(still_has_it);
-        if let Some(leader) = self.eligible_candidate(after) {
-            self.elect_alone(topic, after, leader);
-            return;
-        }
-        let last_known = self.last_known_candidate(after);
-        if let Some(leader) = last_known.or_else(|| self.unclean_candidate(topic, before, after, wanted)) {
+        let Some(elected) = outage.elect(after) else { return false };
+        if elected.is_unclean {
             after.elr.clear();
-            self.elect_alone(topic, after, leader);
-            after.recovery_state = RecoveryState::Recovering;
         }
+        self.elect_alone(partition.0, after, elected.leader);
+        elected.is_unclean
     }
 
     fn in_sync_candidate(&self, before: &PartitionImage, isr: &[BrokerId], wanted: &Target) -> Option<BrokerId> {
@@ -113,60 +126,9 @@ impl Election<'_> {
         preferred.or_else(|| self.successor(before.replicas.iter().copied().filter(is_candidate)))
     }
 
-    fn eligible_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
-        self.successor(leaderless.elr.iter().copied().filter(|id| (self.acceptable)(*id)))
-    }
-
-    fn last_known_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
-        leaderless.last_known_leader.filter(|id| leaderless.elr.is_empty() && self.can_serve(leaderless, *id))
-    }
-
-    fn unclean_candidate(
-        &self,
-        topic: &TopicImage,
-        before: &PartitionImage,
-        leaderless: &PartitionImage,
-        wanted: &Target,
-    ) -> Option<BrokerId> {
-        let awaited = || leaderless.elr.iter().chain(&leaderless.last_known_leader).filter(|_| before.leader.is_none());
-        let unclean_default = self.context.settings.unclean_leader_election;
-        let is_enabled = self.draft.image().unclean_leader_election(&topic.name, unclean_default);
-        let is_allowed = wanted.unclean || (is_enabled && !awaited().any(|id| self.is_arriving(*id)));
-        if !is_allowed {
-            return None;
-        }
-        // A replica that a reassignment adds may be empty, and its election can complete the
-        // reassignment, which deletes the original replicas.
-        let is_added = |id: &BrokerId| before.adding_replicas.contains(id);
-        let skips_added = !wanted.unclean && awaited().any(|id| self.may_recover(before, *id, wanted));
-        let is_candidate = |id: &BrokerId| self.can_serve(before, *id) && !(skips_added && is_added(id));
-        let candidate = before.replicas.iter().copied().filter(is_candidate).min_by_key(is_added);
-        candidate.or_else(|| self.empty_candidate(before, wanted.unclean))
-    }
-
-    fn can_serve(&self, partition: &PartitionImage, id: BrokerId) -> bool {
-        (self.acceptable)(id) && self.reaches(partition, id)
-    }
-
-    /// Whether a broker of a cluster that was taken over from Kafka has yet to register, or has just
-    /// done so. All partitions begin without a leader there, and the first broker would win them all.
-    fn is_arriving(&self, id: BrokerId) -> bool {
-        let image = self.draft.image();
-        let Some((origin, broker)) = image.origin.zip(image.broker(id)) else { return false };
-        let is_starting = broker.state == BrokerState::Fenced && (self.context.liveness)(id) != Liveness::Gone;
-        origin.is_source_of(broker) || is_starting
-    }
-
-    /// Whether a replica's broker is running or starting, and its directory is not known to be missing.
-    fn may_recover(&self, partition: &PartitionImage, id: BrokerId, wanted: &Target) -> bool {
-        let image = self.draft.image();
-        let is_running = image.is_active(id) || (self.context.liveness)(id) != Liveness::Gone;
-        wanted.registering == Some(id) || (is_running && !is_in_missing_directory(image, partition, id))
-    }
-
     /// The best candidate to take over. The candidates come in the order of the assignment. One
     /// that is stopping is the last choice.
-    fn successor(&self, candidates: impl Iterator<Item = BrokerId>) -> Option<BrokerId> {
+    pub(super) fn successor(&self, candidates: impl Iterator<Item = BrokerId>) -> Option<BrokerId> {
         candidates.min_by_key(|id| ((self.context.is_stopping)(*id), self.rank(*id)))
     }
 
@@ -180,29 +142,6 @@ impl Election<'_> {
         } else {
             (false, None, self.draft.leaderships(id))
         }
-    }
-
-    /// Whether the broker can access the directory of its replica. Members of ISR and ELR can: they
-    /// leave both when the directory fails.
-    fn reaches(&self, partition: &PartitionImage, id: BrokerId) -> bool {
-        let directory = directory_of(partition, id).unwrap_or(DirectoryId::ZERO);
-        self.draft.image().broker(id).is_none_or(|broker| broker.reaches(directory)) && !self.has_failed(partition, id)
-    }
-
-    /// Whether the replica's directory has failed since its broker registered. Only heartbeats report that.
-    fn has_failed(&self, partition: &PartitionImage, id: BrokerId) -> bool {
-        self.draft.image().broker(id).is_some_and(|broker| is_directory_offline(self.context, broker, partition))
-    }
-
-    /// A replica that would start empty. Unless an operator `is_asking`, it is elected only if no other
-    /// broker, running or not, may have records.
-    fn empty_candidate(&self, partition: &PartitionImage, is_asking: bool) -> Option<BrokerId> {
-        let image = self.draft.image();
-        let is_missing = |id: &BrokerId| is_in_missing_directory(image, partition, *id);
-        let is_last_resort =
-            is_asking || partition.replicas.iter().all(|id| is_missing(id) || image.broker(*id).is_none());
-        let can_serve = |id: BrokerId| (self.acceptable)(id) && !self.has_failed(partition, id);
-        partition.replicas.iter().copied().find(|id| is_last_resort && is_missing(id) && can_serve(*id))
     }
 
     /// Once a partition has a leader, replicas whose directories are missing are created again.
@@ -298,16 +237,11 @@ pub(in crate::decide) fn is_in_missing_directory(
     known.is_some_and(|(broker, directory)| broker.offline_directories.is_empty() && !broker.reaches(directory))
 }
 
-/// Whether a broker has reported that the directory with its replica of a partition went offline.
-pub(super) fn is_directory_offline(
-    context: &DecisionContext<'_>,
-    broker: &BrokerRegistration,
-    partition: &PartitionImage,
-) -> bool {
-    let is_offline = |directory: &DirectoryId| (context.is_offline)(broker.id, *directory);
+/// Whether the directory with a broker's replica has failed.
+pub(super) fn is_directory_offline(broker: &BrokerRegistration, partition: &PartitionImage) -> bool {
     // The broker may not have reported the replica's directory yet.
-    let all_offline = !broker.directories.is_empty() && broker.directories.iter().all(is_offline);
-    all_offline || directory_of(partition, broker.id).is_some_and(|directory| is_offline(&directory))
+    let all_offline = broker.directories.is_empty() && !broker.offline_directories.is_empty();
+    all_offline || directory_of(partition, broker.id).is_some_and(|it| broker.offline_directories.contains(&it))
 }
 
 /// The directory of a new replica on a broker with these directories. Zero if the broker has a choice.

@@ -1,15 +1,18 @@
 //! Tables of elections: the leader, ISR and ELR before and after.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use imbl::OrdMap;
 use raftsman_metadata::{
-    ConfigResource, MetadataImage, MetadataRecord, PartitionImage, RecoveryState, TopicImage, features,
+    ConfigResource, Generations, MetadataImage, MetadataRecord, PartitionImage, RecoveryState, TopicImage, features,
 };
-use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, Uuid};
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition, Uuid};
 
 use super::election::{Election, Target};
-use crate::decide::context::{ClusterSettings, Controllers, DecisionContext, Draft, Liveness};
+use crate::decide::context::{
+    BrokerReports, ClusterSettings, Controllers, DecisionContext, Draft, Liveness, ReportedLog,
+};
 
 fn ids(list: &[i32]) -> Vec<BrokerId> {
     list.iter().copied().map(BrokerId).collect()
@@ -63,6 +66,27 @@ const CASE: Case<'_> = Case {
     recovering: false,
 };
 
+/// All brokers have reported the same log. The transcripts compare different ones.
+struct EqualLogs;
+
+impl BrokerReports for EqualLogs {
+    fn log(&self, _: TopicIdPartition, _: BrokerId) -> ReportedLog {
+        ReportedLog::Known(Arc::default())
+    }
+
+    fn since_last_log(&self, _: TopicIdPartition) -> Duration {
+        Duration::ZERO
+    }
+
+    fn generations(&self, _: BrokerId) -> Option<&Generations> {
+        None
+    }
+
+    fn has_shut_down(&self, _: BrokerId) -> bool {
+        false
+    }
+}
+
 fn check(case: &Case<'_>) {
     let before = partition(case.before);
     let topic_id = TopicId(Uuid([1; 16]));
@@ -85,7 +109,7 @@ fn check(case: &Case<'_>) {
         liveness: &|_| Liveness::Gone,
         is_just_back: &|broker| case.just_back.contains(&broker.0),
         is_stopping: &|_| false,
-        is_offline: &|_, _| false,
+        reports: &EqualLogs,
         mutations: None,
     };
     let draft = Draft::new(&image);
@@ -97,6 +121,7 @@ fn check(case: &Case<'_>) {
         lost: ids(case.lost),
         leader: case.leader.map(BrokerId),
         unclean: false,
+        is_immediate: false,
     };
     let change = election.change_for(&topic, 0, &before, &wanted);
     let after = change.map_or_else(|| before.clone(), |change| change.applied_to(&before));

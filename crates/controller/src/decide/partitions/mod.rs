@@ -8,6 +8,7 @@ pub(super) mod deleted;
 pub(super) mod election;
 #[cfg(test)]
 mod election_tests;
+pub(super) mod outage;
 pub(super) mod placement;
 pub(super) mod reassignment;
 pub(super) mod rebalance;

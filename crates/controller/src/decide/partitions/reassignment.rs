@@ -107,7 +107,7 @@ fn reduced(
     };
     let image = draft.image();
     let election = Election { context, draft, acceptable: &|id| image.is_active(id) || state.leader == Some(id) };
-    let wanted = Target { isr: reduced.isr.clone(), ..Target::default() };
+    let wanted = Target { isr: reduced.isr.clone(), is_immediate: state.leader.is_some(), ..Target::default() };
     match election.change_for(topic, index, &reduced, &wanted) {
         Some(change) => PartitionImage {
             leader_epoch: state.leader_epoch,

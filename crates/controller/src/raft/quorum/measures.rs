@@ -42,7 +42,9 @@ impl Quorum {
 /// How many partitions this entry gives a leader that may lack committed records.
 pub(super) fn unclean_elections(entry: &MetadataEntry) -> u64 {
     let is_unclean = |record: &&MetadataRecord| match record {
-        MetadataRecord::ChangePartition(change) => change.recovery_state == Some(RecoveryState::Recovering),
+        MetadataRecord::ChangePartition(change) => {
+            change.leader.flatten().is_some() && change.recovery_state == Some(RecoveryState::Recovering)
+        }
         _ => false,
     };
     entry.records.iter().filter(is_unclean).count() as u64

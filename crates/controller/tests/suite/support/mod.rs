@@ -1,6 +1,7 @@
 //! A cluster's metadata without a cluster: requests are decided and replayed at once.
 
 pub mod operations;
+pub mod reports;
 pub mod text;
 pub mod users;
 
@@ -36,8 +37,7 @@ pub struct World {
     pub unheard: BTreeSet<BrokerId>,
     pub just_back: BTreeSet<BrokerId>,
     pub stopping: BTreeSet<BrokerId>,
-    /// Log directories that brokers have reported as offline since they registered.
-    pub offline: BTreeSet<(BrokerId, DirectoryId)>,
+    pub reports: reports::Reports,
     pub rng: StdRng,
     pub wall_time: WallTime,
     /// Every entry ever replayed.
@@ -60,12 +60,12 @@ impl World {
             unheard: BTreeSet::new(),
             just_back: BTreeSet::new(),
             stopping: BTreeSet::new(),
-            offline: BTreeSet::new(),
+            reports: reports::Reports::default(),
             rng: StdRng::seed_from_u64(7),
             wall_time: WallTime(1_000_000),
             log: Vec::new(),
         };
-        world.replay(decide::activate(BrokerId(1)));
+        world.replay(decide::activate(BrokerId(1), None));
         let records = decide::form_cluster(&world.settings, &"cluster".into(), &world.controllers);
         world.replay(records);
         world
@@ -93,26 +93,14 @@ impl World {
             liveness: &liveness,
             is_just_back: &|broker| self.just_back.contains(&broker),
             is_stopping: &|broker| self.stopping.contains(&broker),
-            is_offline: &|broker, directory| self.offline.contains(&(broker, directory)),
+            reports: &self.reports,
             mutations: None,
         };
         decide::decide(&context, request, &mut self.rng)
     }
 
-    /// Keeps track of failed directories, as the controller's sessions do.
-    pub fn note_directories(&mut self, request: &Request) {
-        match request {
-            Request::DirectoriesOffline { broker, directories } => {
-                self.offline.extend(directories.iter().map(|directory| (broker.broker, *directory)));
-            }
-            Request::RegisterBroker(request) => self.offline.retain(|(broker, _)| *broker != request.broker),
-            _ => {}
-        }
-    }
-
     /// Decides a request and replays what was decided.
     pub fn run(&mut self, request: &Request) -> Outcome {
-        self.note_directories(request);
         let outcome = self.decide(request);
         for records in &outcome.entries {
             self.replay(records.clone());
@@ -210,6 +198,7 @@ pub fn registration(broker: i32, start: u8) -> RegisterBroker {
         missing: Vec::new(),
         log_durability: Durability::Flushed,
         is_cordoned: false,
+        generations: Default::default(),
     }
 }
 

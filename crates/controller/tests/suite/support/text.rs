@@ -70,7 +70,14 @@ fn change(change: &PartitionChange) -> String {
 /// `image` is the one after the record.
 pub fn record(image: &MetadataImage, record: &MetadataRecord) -> String {
     match record {
+        MetadataRecord::RegisterBroker(b) if !b.offline_directories.is_empty() => {
+            let failed = b.offline_directories.len();
+            format!("RegisterBroker {} epoch {} {:?} failed={failed}", b.id, b.broker_epoch, b.state)
+        }
         MetadataRecord::RegisterBroker(b) => format!("RegisterBroker {} epoch {} {:?}", b.id, b.broker_epoch, b.state),
+        MetadataRecord::SetGenerations { broker, generations } => {
+            format!("SetGenerations {broker} {:?}", Vec::from_iter(generations.values()))
+        }
         MetadataRecord::UnregisterBroker { broker, .. } => format!("UnregisterBroker {broker}"),
         MetadataRecord::FenceBroker { broker, .. } => format!("FenceBroker {broker}"),
         MetadataRecord::UnfenceBroker { broker, .. } => format!("UnfenceBroker {broker}"),

@@ -1,0 +1,163 @@
+//! Keeps the logs and generations that heartbeats report, and schedules the decisions that use them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_metadata::{Generations, LogReport, LogSummary, MetadataImage, features};
+use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, MonotonicTime, TopicIdPartition};
+use rand::Rng;
+
+use super::Actor;
+use super::pipeline::Internal;
+use super::returns::Returns;
+use crate::decide::{BrokerReference, BrokerReports, ELECTION_TIMEOUTS, ReportedLog};
+use crate::heartbeat::Heartbeat;
+
+/// How often the generations of running brokers are recorded.
+const GENERATIONS_INTERVAL: Duration = Duration::from_secs(60);
+/// The time between elections of a partition after its last timeout.
+const ELECTION_INTERVAL: Duration = Duration::from_secs(300);
+/// The most partitions in one request, so that other requests are decided in between.
+const MAX_ELECTIONS: usize = 2000;
+
+#[derive(Debug, Default)]
+pub(super) struct Reports {
+    generations: BTreeMap<BrokerId, Generations>,
+    record_generations_at: Option<MonotonicTime>,
+    partitions: BTreeMap<TopicIdPartition, LeaderlessPartition>,
+    /// When the election of each partition is repeated.
+    elections: BTreeSet<(MonotonicTime, TopicIdPartition)>,
+}
+
+#[derive(Debug)]
+struct LeaderlessPartition {
+    leader_epoch: LeaderEpoch,
+    logs: BTreeMap<BrokerId, (BrokerEpoch, Option<Arc<LogSummary>>)>,
+    last_log_at: MonotonicTime,
+    election_at: MonotonicTime,
+}
+
+impl Reports {
+    pub(super) fn next_deadline(&self) -> Option<MonotonicTime> {
+        self.elections.first().map(|(due, _)| *due)
+    }
+
+    /// Repeats all elections now, because requests for them may have been dropped.
+    pub(super) fn repeat_elections(&mut self, now: MonotonicTime) {
+        self.partitions.values_mut().for_each(|partition| partition.election_at = now);
+        self.elections = self.partitions.keys().map(|at| (now, *at)).collect();
+    }
+
+    fn insert_log(&mut self, now: MonotonicTime, sender: BrokerReference, report: LogReport) {
+        let LogReport { at, leader_epoch, log } = report;
+        let empty = || LeaderlessPartition { leader_epoch, logs: BTreeMap::new(), last_log_at: now, election_at: now };
+        let partition = self.partitions.entry(at).or_insert_with(empty);
+        if leader_epoch < partition.leader_epoch {
+            return;
+        }
+        if leader_epoch > partition.leader_epoch {
+            partition.leader_epoch = leader_epoch;
+            partition.logs.clear();
+        }
+        let entry = (sender.broker_epoch, log);
+        if partition.logs.insert(sender.broker, entry.clone()) != Some(entry) {
+            self.elections.remove(&(partition.election_at, at));
+            self.elections.insert((now, at));
+            partition.last_log_at = now;
+            partition.election_at = now;
+        }
+    }
+
+    /// The partitions whose elections are due. Forgets those that have had a leader since their reports.
+    fn take_due(&mut self, now: MonotonicTime, image: &MetadataImage) -> Vec<TopicIdPartition> {
+        let mut due = Vec::new();
+        while let Some((time, at)) = self.elections.first().copied().filter(|(time, _)| *time <= now) {
+            self.elections.remove(&(time, at));
+            let Some(partition) = self.partitions.get_mut(&at) else { continue };
+            if image.partition(at).is_none_or(|state| state.leader_epoch > partition.leader_epoch) {
+                self.partitions.remove(&at);
+                continue;
+            }
+            let mut timeouts = ELECTION_TIMEOUTS.iter().map(|timeout| partition.last_log_at + *timeout);
+            partition.election_at = timeouts.find(|time| *time > now).unwrap_or(now + ELECTION_INTERVAL);
+            self.elections.insert((partition.election_at, at));
+            due.push(at);
+        }
+        due
+    }
+}
+
+impl<R: Rng> Actor<R> {
+    /// Takes the reports out of a heartbeat, if the sender has its current broker epoch.
+    pub(super) fn take_reports(&mut self, now: MonotonicTime, heartbeat: &mut Heartbeat) {
+        let sender = heartbeat.sender;
+        let Some(broker) = self.applied.broker(sender.broker) else { return };
+        if broker.broker_epoch != sender.broker_epoch {
+            return;
+        }
+        heartbeat.generations.retain(|directory, _| broker.directories.contains(directory));
+        self.reports.generations.insert(sender.broker, std::mem::take(&mut heartbeat.generations));
+        for report in std::mem::take(&mut heartbeat.logs) {
+            if self.applied.partition(report.at).is_some_and(|state| state.has_replica(sender.broker)) {
+                self.reports.insert_log(now, sender, report);
+            }
+        }
+        if now >= *self.reports.record_generations_at.get_or_insert(now + GENERATIONS_INTERVAL) {
+            self.reports.record_generations_at = None;
+            self.reports.generations.retain(|id, _| self.applied.brokers.contains_key(id));
+            self.request_internally(Internal::RecordGenerations);
+        }
+    }
+
+    pub(super) fn request_due_elections(&mut self, now: MonotonicTime) {
+        if !self.is_active() {
+            return;
+        }
+        // `request_internally` would drop a request while an equal one, decided on fewer reports, awaits its commit.
+        for partitions in self.reports.take_due(now, &self.applied).chunks(MAX_ELECTIONS) {
+            self.urgent.push_back(Internal::ElectLeaderless(partitions.to_vec()));
+        }
+    }
+}
+
+/// The reports that are valid for one decision.
+pub(super) struct CurrentReports<'a> {
+    pub now: MonotonicTime,
+    pub image: &'a MetadataImage,
+    pub reports: &'a Reports,
+    pub returns: &'a Returns,
+}
+
+impl CurrentReports<'_> {
+    fn partition(&self, at: TopicIdPartition) -> Option<&LeaderlessPartition> {
+        let state = self.image.partition(at).filter(|state| state.leader.is_none())?;
+        self.reports.partitions.get(&at).filter(|partition| partition.leader_epoch == state.leader_epoch)
+    }
+}
+
+impl BrokerReports for CurrentReports<'_> {
+    fn log(&self, at: TopicIdPartition, id: BrokerId) -> ReportedLog {
+        let Some(broker) = self.image.broker(id).filter(|broker| features::reports_logs(broker)) else {
+            return ReportedLog::Unsupported;
+        };
+        let reported = self.partition(at).and_then(|partition| partition.logs.get(&id));
+        match reported.filter(|(broker_epoch, _)| *broker_epoch == broker.broker_epoch) {
+            Some((_, Some(log))) => ReportedLog::Known(Arc::clone(log)),
+            Some((_, None)) => ReportedLog::Missing,
+            None => ReportedLog::Pending,
+        }
+    }
+
+    fn since_last_log(&self, at: TopicIdPartition) -> Duration {
+        self.partition(at).map_or(Duration::ZERO, |partition| self.now.since(partition.last_log_at))
+    }
+
+    fn generations(&self, broker: BrokerId) -> Option<&Generations> {
+        self.reports.generations.get(&broker)
+    }
+
+    fn has_shut_down(&self, broker: BrokerId) -> bool {
+        self.returns.has_shut_down(broker)
+    }
+}

@@ -1,0 +1,67 @@
+//! Records the generations of log directories, and recognizes directories that are older copies.
+
+use std::collections::BTreeSet;
+
+use raftsman_metadata::{Generations, MetadataImage, MetadataRecord, features};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
+
+use super::registration::RegisterBroker;
+use crate::decide::context::{BrokerReports, Decision, DecisionContext, Draft};
+
+/// The most directories that are remembered for a broker although it no longer has them.
+const MAX_ABSENT_DIRECTORIES: usize = 64;
+
+/// The highest generations that a broker's directories are known to have reached.
+fn remembered(image: &MetadataImage, reports: &dyn BrokerReports, id: BrokerId) -> Generations {
+    let mut remembered = image.generations.get(&id).map_or_else(Generations::new, |recorded| (**recorded).clone());
+    for (directory, generation) in reports.generations(id).into_iter().flatten() {
+        let highest = remembered.entry(*directory).or_default();
+        *highest = (*highest).max(*generation);
+    }
+    remembered
+}
+
+/// Records the generations that a broker has reported, if they are new.
+pub(super) fn record(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
+    let image = draft.image();
+    let Some(broker) = image.broker(id).filter(|_| features::has_generations(image)) else { return };
+    let mut generations = remembered(image, context.reports, id);
+    let absent = generations.iter().filter(|(directory, _)| !broker.directories.contains(directory));
+    let mut absent: Vec<(u64, DirectoryId)> = absent.map(|(directory, generation)| (*generation, *directory)).collect();
+    // A directory with a low generation was rarely used, like an unmounted mount point.
+    absent.sort_unstable();
+    for (_, directory) in absent.iter().rev().skip(MAX_ABSENT_DIRECTORIES) {
+        generations.remove(directory);
+    }
+    if !generations.is_empty() && image.generations.get(&id).is_none_or(|recorded| **recorded != generations) {
+        draft.push(MetadataRecord::SetGenerations { broker: id, generations: generations.into() });
+    }
+}
+
+pub(in crate::decide) fn record_all(context: &DecisionContext<'_>) -> Decision<()> {
+    let mut draft = Draft::new(context.image);
+    for id in context.image.brokers.keys() {
+        record(context, &mut draft, *id);
+        draft.may_split();
+    }
+    draft.finish(())
+}
+
+/// The directories of a registering broker that are older than they once were.
+pub fn stale_directories(
+    image: &MetadataImage,
+    reports: &dyn BrokerReports,
+    request: &RegisterBroker,
+) -> BTreeSet<DirectoryId> {
+    let previous_start = image.broker(request.broker).filter(|broker| broker.incarnation != request.incarnation);
+    let Some(previous_start) = previous_start else { return BTreeSet::new() };
+    let remembered = remembered(image, reports, request.broker);
+    let stopped_earlier =
+        request.clean_shutdown_epoch != BrokerEpoch::NONE && request.clean_shutdown_epoch < previous_start.broker_epoch;
+    let is_stale = |(directory, generation): &(&DirectoryId, &u64)| match remembered.get(directory) {
+        Some(remembered) => *generation < remembered,
+        // Below level 4, only the clean-shutdown marker shows that a directory has missed a start.
+        None => stopped_earlier && previous_start.directories.contains(directory),
+    };
+    request.generations.iter().filter(is_stale).map(|(directory, _)| *directory).collect()
+}

@@ -1,0 +1,235 @@
+//! The stages of an election in which no in-sync replica can lead. They compare the replicas' logs.
+//!
+//! Brokers report a log only after they see that its partition has no leader. An election that waits
+//! for a report therefore leaves the partition without a leader, and is repeated later.
+
+use std::time::Duration;
+
+use raftsman_metadata::{BrokerState, LogSummary, MetadataImage, PartitionImage, RecoveryState, TopicImage};
+use raftsman_types::{BrokerId, DirectoryId, TopicIdPartition};
+
+use super::election::{Election, Target, directory_of, is_in_missing_directory};
+use crate::decide::context::{Liveness, ReportedLog};
+
+/// How long a broker that has just returned waits for a second candidate.
+const SECOND_CANDIDATE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a running broker may take to report its log, or to be unfenced.
+const RUNNING_BROKER_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long reassignment targets wait for a source broker that has failed.
+const FAILED_SOURCE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long they wait after its controlled shutdown: Kafka's `unclean.recovery.timeout.ms`.
+const STOPPED_SOURCE_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// The times after a partition's last log report at which its election has to be repeated, in ascending order.
+pub const ELECTION_TIMEOUTS: [Duration; 4] =
+    [SECOND_CANDIDATE_TIMEOUT, RUNNING_BROKER_TIMEOUT, FAILED_SOURCE_TIMEOUT, STOPPED_SOURCE_TIMEOUT];
+
+pub(super) struct Elected {
+    pub leader: BrokerId,
+    /// Whether the leader may lack committed records.
+    pub is_unclean: bool,
+}
+
+pub(super) struct Outage<'a> {
+    election: &'a Election<'a>,
+    image: &'a MetadataImage,
+    topic: &'a TopicImage,
+    before: &'a PartitionImage,
+    wanted: &'a Target,
+    logs: Vec<(BrokerId, ReportedLog)>,
+    since_last_log: Duration,
+}
+
+impl<'a> Outage<'a> {
+    pub fn new(
+        election: &'a Election<'a>,
+        (topic, partition): (&'a TopicImage, i32),
+        before: &'a PartitionImage,
+        wanted: &'a Target,
+    ) -> Outage<'a> {
+        let (at, reports) = (TopicIdPartition { topic_id: topic.id, partition }, election.context.reports);
+        // A registering broker's last report is from its previous start.
+        let log = |id| if wanted.registering == Some(id) { ReportedLog::Pending } else { reports.log(at, id) };
+        let logs = before.replicas.iter().map(|id| (*id, log(*id))).collect();
+        let since_last_log = reports.since_last_log(at);
+        Outage { election, image: election.draft.image(), topic, before, wanted, logs, since_last_log }
+    }
+
+    /// Whether another replica has committed records that this one lacks.
+    pub fn is_proven_incomplete(&self, id: BrokerId) -> bool {
+        self.witnesses_against(id).next().is_some()
+    }
+
+    fn witnesses_against(&self, id: BrokerId) -> impl Iterator<Item = BrokerId> {
+        let log = self.log(id);
+        let witnesses = self.known_logs().filter(move |(_, other)| log.is_some_and(|log| other.proves_incomplete(log)));
+        witnesses.map(|(witness, _)| witness)
+    }
+
+    /// The first stage with a candidate decides. `None` if there is none, or if that stage has to wait.
+    pub fn elect(&self, leaderless: &PartitionImage) -> Option<Elected> {
+        let eligible: Vec<BrokerId> = leaderless.elr.iter().copied().filter(|id| self.is_acceptable(*id)).collect();
+        if !eligible.is_empty() {
+            return Some(Elected { leader: self.best_of_trusted(&eligible)?, is_unclean: false });
+        }
+        let leader = match self.last_known_candidate(leaderless) {
+            Some(last_known) => self.best_of_trusted(&[last_known]),
+            None => self.best_after_rollback(leaderless).or_else(|| self.unclean_candidate(leaderless)),
+        };
+        leader.map(|leader| Elected { leader, is_unclean: true })
+    }
+
+    /// The last leader, if no replica is eligible. If it is known to lack committed records, it is a
+    /// candidate only while a replica that has them can take its place.
+    fn last_known_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
+        let id = leaderless.last_known_leader.filter(|id| leaderless.elr.is_empty() && self.can_serve(*id))?;
+        let mut witnesses = self.witnesses_against(id).peekable();
+        (witnesses.peek().is_none() || witnesses.any(|witness| self.can_serve(witness))).then_some(id)
+    }
+
+    /// The most complete of the candidates that the metadata relies on. Another replica takes its place
+    /// only if it provably has more, because a higher epoch alone can belong to a divergent log.
+    fn best_of_trusted(&self, trusted: &[BrokerId]) -> Option<BrokerId> {
+        let best = self.most_complete(trusted)?;
+        let Some(log) = self.log(best) else { return (!self.waits(trusted, &[])).then_some(best) };
+        let better = self.known_logs().filter(|(_, other)| other.extends(log) || other.proves_incomplete(log));
+        let better: Vec<BrokerId> = better.map(|(id, _)| id).collect();
+        if self.waits(trusted, &better) {
+            return None;
+        }
+        let serving: Vec<BrokerId> = better.into_iter().filter(|id| self.can_serve(*id)).collect();
+        self.most_complete(&serving).or(Some(best))
+    }
+
+    /// If stale directories have cost the partition all its candidates, the most complete replica leads
+    /// once all replicas are available: no broker has more.
+    fn best_after_rollback(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
+        let replicas = &leaderless.replicas;
+        let has_no_candidate = leaderless.elr.is_empty() && leaderless.last_known_leader.is_none();
+        let is_available = |id: &BrokerId| self.can_serve(*id) && (replicas.len() == 1 || self.log(*id).is_some());
+        let is_due = has_no_candidate && leaderless.recovery_state == RecoveryState::Recovering;
+        self.most_complete(replicas).filter(|_| is_due && replicas.iter().all(is_available))
+    }
+
+    fn unclean_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
+        let awaited: Vec<BrokerId> = leaderless.elr.iter().copied().chain(leaderless.last_known_leader).collect();
+        let unclean_default = self.election.context.settings.unclean_leader_election;
+        let is_enabled = self.image.unclean_leader_election(&self.topic.name, unclean_default);
+        let is_starting = self.before.leader.is_none() && awaited.iter().any(|id| self.is_arriving(*id));
+        if !self.wanted.unclean && (!is_enabled || is_starting) {
+            return None;
+        }
+        let candidates: Vec<BrokerId> = leaderless.replicas.iter().copied().filter(|id| self.can_serve(*id)).collect();
+        // A replica that a reassignment adds may be nearly empty, and its election can complete the
+        // reassignment, which deletes the original replicas.
+        let is_added = |id: &BrokerId| leaderless.adding_replicas.contains(id);
+        let in_order = candidates.iter().copied().filter(|id| !is_added(id));
+        let in_order = in_order.chain(candidates.iter().copied().filter(is_added));
+        let Some(best) = in_order.min_by_key(|id| std::cmp::Reverse(self.position(*id, &candidates))) else {
+            return self.empty_candidate();
+        };
+        let awaits_source = awaited.iter().any(|source| self.may_return(*source, best));
+        if !self.wanted.unclean && candidates.iter().all(is_added) && awaits_source {
+            return None;
+        }
+        let is_better = |log: &LogSummary| self.log(best).is_some_and(|best| log.position() > best.position());
+        let better: Vec<BrokerId> = self.known_logs().filter(|(_, log)| is_better(log)).map(|(id, _)| id).collect();
+        (!self.waits(&candidates, &better)).then_some(best)
+    }
+
+    /// Whether the election waits for more logs, or for a broker with a `better` log to be unfenced.
+    /// An election that an operator forces waits only for the logs of its candidates.
+    fn waits(&self, candidates: &[BrokerId], better: &[BrokerId]) -> bool {
+        let is_pending = |id: &BrokerId| self.logs.contains(&(*id, ReportedLog::Pending));
+        if self.wanted.is_immediate || self.has_unsupported(candidates) {
+            return false;
+        }
+        let is_overdue = self.since_last_log >= RUNNING_BROKER_TIMEOUT;
+        if self.wanted.unclean {
+            return candidates.len() > 1 && candidates.iter().any(is_pending) && !is_overdue;
+        }
+        let replicas = || self.before.replicas.iter();
+        let reporting =
+            || replicas().filter(|id| self.is_running(**id) && (is_pending(id) || self.log(**id).is_some()));
+        let awaits_report = reporting().any(is_pending) && (reporting().count() > 1 || self.known_logs().count() > 0);
+        let awaits_unfencing = better.iter().any(|id| self.is_running(*id) && !self.is_acceptable(*id));
+        let is_alone = matches!(candidates, [only] if (self.election.context.is_just_back)(*only));
+        let awaits_second = is_alone && replicas().any(|id| is_pending(id) && !candidates.contains(id));
+        ((awaits_report || awaits_unfencing) && !is_overdue)
+            || (awaits_second && self.since_last_log < SECOND_CANDIDATE_TIMEOUT)
+    }
+
+    fn most_complete(&self, candidates: &[BrokerId]) -> Option<BrokerId> {
+        let best = candidates.iter().map(|id| self.position(*id, candidates)).max()?;
+        self.election.successor(candidates.iter().copied().filter(|id| self.position(*id, candidates) == best))
+    }
+
+    /// The position of a candidate's log. All are equal if one of the candidates cannot report its log.
+    fn position(&self, id: BrokerId, candidates: &[BrokerId]) -> Option<impl Ord + use<>> {
+        self.log(id).filter(|_| !self.has_unsupported(candidates)).map(LogSummary::position)
+    }
+
+    fn has_unsupported(&self, brokers: &[BrokerId]) -> bool {
+        self.logs.iter().any(|(id, log)| *log == ReportedLog::Unsupported && brokers.contains(id))
+    }
+
+    fn known_logs(&self) -> impl Iterator<Item = (BrokerId, &LogSummary)> {
+        self.logs.iter().filter_map(|(id, log)| match log {
+            ReportedLog::Known(log) => Some((*id, &**log)),
+            _ => None,
+        })
+    }
+
+    fn log(&self, id: BrokerId) -> Option<&LogSummary> {
+        self.known_logs().find(|(other, _)| *other == id).map(|(_, log)| log)
+    }
+
+    fn is_acceptable(&self, id: BrokerId) -> bool {
+        (self.election.acceptable)(id)
+    }
+
+    /// Whether the broker may lead and can access the directory of its replica.
+    fn can_serve(&self, id: BrokerId) -> bool {
+        let directory = directory_of(self.before, id).unwrap_or(DirectoryId::ZERO);
+        self.is_acceptable(id) && self.image.broker(id).is_none_or(|broker| broker.reaches(directory))
+    }
+
+    /// Whether a broker is running or starting, and is not about to stop.
+    fn is_running(&self, id: BrokerId) -> bool {
+        let context = self.election.context;
+        let is_alive = self.is_acceptable(id) || (context.liveness)(id) != Liveness::Gone;
+        self.wanted.registering == Some(id) || (is_alive && !(context.is_stopping)(id))
+    }
+
+    /// Whether a broker of a cluster that was taken over from Kafka has yet to register, or has just
+    /// done so. All partitions begin without a leader there, and the first broker would win them all.
+    fn is_arriving(&self, id: BrokerId) -> bool {
+        let Some((origin, broker)) = self.image.origin.zip(self.image.broker(id)) else { return false };
+        let is_starting = broker.state == BrokerState::Fenced && (self.election.context.liveness)(id) != Liveness::Gone;
+        origin.is_source_of(broker) || is_starting
+    }
+
+    /// Whether a reassignment's `target` should wait for the replica of a `source` broker.
+    fn may_return(&self, source: BrokerId, target: BrokerId) -> bool {
+        if self.wanted.registering == Some(source) {
+            return true;
+        }
+        if is_in_missing_directory(self.image, self.before, source) {
+            return false;
+        }
+        let has_shut_down = self.election.context.reports.has_shut_down(source);
+        let timeout = if has_shut_down { STOPPED_SOURCE_TIMEOUT } else { FAILED_SOURCE_TIMEOUT };
+        // Only a log report makes the controller repeat the election after the timeout.
+        self.is_running(source) || (self.since_last_log < timeout && !self.has_unsupported(&[target]))
+    }
+
+    /// A replica that would start empty. Unless an operator forces the election, it is elected only if no
+    /// other broker, running or not, may have records.
+    fn empty_candidate(&self) -> Option<BrokerId> {
+        let (image, replicas) = (self.image, &self.before.replicas);
+        let is_missing = |id: &BrokerId| is_in_missing_directory(image, self.before, *id);
+        let is_last_resort =
+            self.wanted.unclean || replicas.iter().all(|id| is_missing(id) || image.broker(*id).is_none());
+        replicas.iter().copied().find(|id| is_last_resort && is_missing(id) && self.is_acceptable(*id))
+    }
+}

@@ -1,0 +1,30 @@
+//! The file with the generation of a log directory.
+
+use super::{DirectoryError, LogDirectory};
+use crate::atomic_file::{read_small, write_atomically};
+
+const NAME: &str = "raftsman-generation";
+
+impl LogDirectory {
+    /// The stored generation. It is 0 if the file is missing or corrupt, so that the directory
+    /// never appears newer than it is.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn read_generation(&self) -> Result<u64, DirectoryError> {
+        let path = self.path.join(NAME);
+        let Some(bytes) = read_small(&*self.fs, &path)? else { return Ok(0) };
+        Ok(String::from_utf8_lossy(&bytes).trim().parse().unwrap_or_else(|error| {
+            tracing::warn!(file = %path.display(), "the file is corrupt, so the log directory may be treated as stale: {error}");
+            0
+        }))
+    }
+
+    /// Stores the generation durably.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn write_generation(&self, generation: u64) -> Result<(), DirectoryError> {
+        Ok(write_atomically(&*self.fs, &self.path.join(NAME), format!("{generation}\n").as_bytes())?)
+    }
+}

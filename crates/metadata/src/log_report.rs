@@ -1,0 +1,76 @@
+//! What brokers report about their logs, so that an election without an in-sync replica can compare them.
+
+use std::sync::Arc;
+
+use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
+
+/// A broker's log of a partition that has no leader. The log cannot grow during that leader epoch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogReport {
+    pub at: TopicIdPartition,
+    pub leader_epoch: LeaderEpoch,
+    /// `None` if the broker has no usable replica.
+    pub log: Option<Arc<LogSummary>>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct LogSummary {
+    pub end: Offset,
+    /// The replica knows that all records below this offset were committed.
+    pub high_watermark: Offset,
+    /// The last leader epochs that have records, with their end offsets. The latest comes first.
+    pub epochs: Vec<(LeaderEpoch, Offset)>,
+}
+
+impl LogSummary {
+    pub const MAX_EPOCHS: usize = 8;
+
+    /// Orders logs by the epoch of their last record, and then by their length (KIP-966).
+    ///
+    /// The greater log can still lack committed records: a leader can commit records of an earlier
+    /// epoch after a former leader has written others at the same offsets.
+    pub fn position(&self) -> (LeaderEpoch, Offset) {
+        (self.epochs.first().map_or(LeaderEpoch::NONE, |(epoch, _)| *epoch), self.end)
+    }
+
+    /// Whether this log has the last record of the other log, and therefore all earlier ones, and is longer.
+    pub fn extends(&self, other: &LogSummary) -> bool {
+        let (last_epoch, other_end) = other.position();
+        let has_last_record = self.epochs.iter().any(|(epoch, end)| *epoch == last_epoch && *end >= other_end);
+        self.end > other_end && (has_last_record || other_end == 0)
+    }
+
+    /// Whether this log has committed records that the other log lacks. Records from before an
+    /// unclean election are no proof, because the election has discarded them.
+    pub fn proves_incomplete(&self, other: &LogSummary) -> bool {
+        self.high_watermark > other.end && self.position() > other.position()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn log(high_watermark: Offset, epochs: &[(i32, Offset)]) -> LogSummary {
+        let end = epochs.first().map_or(0, |(_, end)| *end);
+        LogSummary { end, high_watermark, epochs: epochs.iter().map(|(e, end)| (LeaderEpoch(*e), *end)).collect() }
+    }
+
+    #[test]
+    fn a_log_replaces_another_only_with_proof() {
+        let cases = [
+            ("equal", log(5, &[(1, 5)]), log(5, &[(1, 5)]), false, false),
+            ("an uncommitted tail", log(5, &[(1, 9)]), log(5, &[(1, 5)]), true, false),
+            ("a committed tail", log(9, &[(1, 9)]), log(5, &[(1, 5)]), true, true),
+            ("a later epoch", log(0, &[(3, 9), (1, 6)]), log(5, &[(1, 5)]), true, false),
+            ("an empty log", log(0, &[(3, 9)]), log(0, &[]), true, false),
+            ("a former leader's divergent tail", log(5, &[(2, 9), (1, 5)]), log(6, &[(1, 6)]), false, false),
+            ("a committed tail after divergence", log(9, &[(2, 9), (1, 5)]), log(5, &[(1, 6)]), false, true),
+            ("before an unclean election", log(90, &[(1, 90)]), log(7, &[(4, 7), (1, 5)]), false, false),
+        ];
+        for (name, log, other, extends, proves_incomplete) in cases {
+            assert_eq!((log.extends(&other), log.proves_incomplete(&other)), (extends, proves_incomplete), "{name}");
+            assert!(!other.extends(&log) && !other.proves_incomplete(&log), "{name}, reversed");
+        }
+    }
+}
