@@ -1,6 +1,7 @@
 //! Runs the product's code in the simulator, with a simulated scheduler, network and disk. A seed
 //! determines each run.
 
+mod old_data;
 mod reconfiguration;
 mod seeds;
 mod tiering;

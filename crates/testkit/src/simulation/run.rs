@@ -15,6 +15,8 @@ pub struct RunReport {
     /// Blocks of records that brokers read from the bucket for consumers.
     pub blocks_read: u64,
     pub undeletes: usize,
+    /// How many times a broker has returned with old data.
+    pub rollbacks: usize,
     /// The first rule that was broken, if one was.
     pub violation: Option<Violation>,
 }
@@ -40,6 +42,7 @@ pub fn run(scenario: &Scenario, shows: bool) -> RunReport {
         read,
         blocks_read: world.env.bucket.blocks_read,
         undeletes: world.observer.undeletes,
+        rollbacks: world.old_data.count,
         violation,
     }
 }

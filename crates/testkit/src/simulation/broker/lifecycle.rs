@@ -69,6 +69,7 @@ impl BrokerProcess {
     /// Requests a controlled shutdown. Returns true once the controller allows it.
     pub fn wants_shutdown(&mut self, env: &mut Environment) -> bool {
         if !std::mem::replace(&mut self.lifecycle.wants_shutdown, true) {
+            self.replicas.manager().advance_generations();
             self.beat(env);
         }
         self.lifecycle.may_shut_down
@@ -109,6 +110,7 @@ impl BrokerProcess {
             missing: missing.unconfirmed.into_iter().collect(),
             log_durability: self.setup.durability,
             is_cordoned: false,
+            generations: self.replicas.manager().generations(),
         };
         self.ask(Request::RegisterBroker(request), AskPurpose::Register, (REGISTER_TIMEOUT, true), env);
     }
@@ -142,6 +144,7 @@ impl BrokerProcess {
             EndEvent::Connected => {
                 session.stands = true;
                 session.last_reply = now;
+                self.replicas.manager().resend_log_reports();
                 self.beat(env);
             }
             EndEvent::NotConnected { .. } | EndEvent::Closed => self.session_lost(),
@@ -217,17 +220,20 @@ impl BrokerProcess {
         {
             return self.register_again(session.connection, env);
         }
-        let heartbeat = Heartbeat {
+        let mut heartbeat = Heartbeat {
             sender: self.sender(),
             metadata_version: self.published.version,
             wants_fence: self.replicas.manager().has_stalled_disk(),
             wants_shutdown: self.lifecycle.wants_shutdown,
             offline_directories: self.link.offline().into_iter().collect(),
+            generations: self.replicas.manager().generations(),
+            logs: Vec::new(),
         };
         let me = self.me();
         let Some(session) = self.lifecycle.session.as_mut().filter(|session| session.stands) else { return };
         if session.unanswered.len() < UNANSWERED_MAX {
             session.unanswered.push_back(now);
+            heartbeat.logs = self.replicas.manager().take_log_reports();
             env.send(session.connection, me, Frame::Heartbeat(heartbeat));
         }
     }

@@ -77,7 +77,7 @@ impl BrokerProcess {
         self.published = image;
         self.tell_coordinators_soon(env);
         env.trace.note(env.now(), "published", &[self.setup.node.into(), self.published.version as i64]);
-        if !self.lifecycle.unfenced {
+        if !self.lifecycle.unfenced || self.replicas.manager().has_log_reports() {
             self.beat(env);
         }
     }

@@ -345,6 +345,8 @@ pub(crate) enum NemesisEvent {
     Unregister,
     /// The next node of a rolling restart.
     Roll { node: i32 },
+    /// A node that has started on an empty disk gets its own disk back.
+    ReturnDisk(i32),
     /// A process whose disk failed is restarted.
     Replace { node: i32, life: u64 },
     /// Kills a process that was meant to die in a write but is still running.

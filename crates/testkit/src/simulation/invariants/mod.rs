@@ -16,6 +16,6 @@ pub(crate) use logs::one_leader::ONE_LEADER;
 pub(crate) use logs::remote_logs::BUCKET_RULES;
 pub(crate) use logs::truth::known_by;
 pub(crate) use metadata::image_rules::is_leaderless_for_good;
-pub(crate) use observer::Observer;
+pub(crate) use observer::{Observer, Rollback};
 pub(crate) use violation::Checked;
 pub use violation::Violation;

@@ -42,6 +42,15 @@ struct SeenReplica {
     held: BTreeMap<Offset, KeyedRecord>,
 }
 
+/// How the controllers can learn that a broker has returned with old data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rollback {
+    /// From its registration. Afterwards, its incomplete replicas must not be eligible.
+    Detectable,
+    /// Only by comparing logs. Its incomplete replicas may stay eligible, but must not lead.
+    Silent,
+}
+
 /// Inspects a node after each of its steps, and checks the rules against what has changed.
 #[derive(Debug, Default)]
 pub(crate) struct Observer {
@@ -53,6 +62,7 @@ pub(crate) struct Observer {
     pub log_starts: LogStarts,
     pub remote_logs: RemoteLogs,
     pub undeletes: usize,
+    pub rollbacks: BTreeMap<i32, Rollback>,
     /// Which records the topics keep, and where: by name, and by id once they exist.
     plans: BTreeMap<String, (Cleanup, Tiering)>,
     kinds: BTreeMap<TopicId, (Cleanup, Tiering)>,
@@ -215,6 +225,9 @@ impl Observer {
     ) -> Checked {
         if !self.without_power.is_empty() && replicas.broker_epoch() != BrokerEpoch::NONE {
             self.without_power.remove(&node);
+        }
+        if self.rollbacks.get(&node) == Some(&Rollback::Detectable) && replicas.broker_epoch() != BrokerEpoch::NONE {
+            self.rollbacks.remove(&node);
         }
         let present = replicas.manager().partitions();
         // A replica that moved away may come back, as a new one.
@@ -401,7 +414,10 @@ impl Observer {
             // A power cut loses unflushed records. The controllers remove the replica from ISR and
             // ELR when the broker registers again; until then it only seems to be a candidate.
             let seems = state.durability == Durability::Written && self.without_power.contains(&node);
-            self.replicas.get(&(node, at)).filter(|_| !seems).map(|seen| seen.inspection.log_end_offset)
+            self.replicas
+                .get(&(node, at))
+                .filter(|_| !seems && !self.rollbacks.contains_key(&node))
+                .map(|seen| seen.inspection.log_end_offset)
         };
         candidate_completeness::check(at, state, self.truth.partition(at).end(), end_of)
     }

@@ -49,12 +49,21 @@ pub enum Fault {
     LoseHeartbeats,
     /// Metadata updates to one broker, or to all, are blocked. Heartbeats get through.
     LoseMetadata,
+    /// A broker's log directories go back to an earlier copy.
+    RollBack,
+    /// A segment of a stopped broker loses its tail.
+    LoseTail,
+    /// A broker starts once on an empty disk, and then gets its own disk back.
+    StartEmpty,
 }
 
 impl Fault {
     /// The faults that separate brokers from controllers.
     pub const CONTROLLER_FAULTS: &[Fault] =
         &[Fault::StopControllers, Fault::CutFromControllers, Fault::Island, Fault::LoseHeartbeats, Fault::LoseMetadata];
+
+    /// The faults after which a broker returns with old data.
+    pub const OLD_DATA: &[Fault] = &[Fault::RollBack, Fault::LoseTail, Fault::StartEmpty];
 
     /// All others.
     pub const ALL: &[Fault] = &[
@@ -89,7 +98,7 @@ impl FromStr for Fault {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Fault, String> {
-        let all = [Fault::ALL, Fault::CONTROLLER_FAULTS].concat();
+        let all = [Fault::ALL, Fault::CONTROLLER_FAULTS, Fault::OLD_DATA].concat();
         let found = all.iter().find(|fault| fault.to_string() == text);
         found.copied().ok_or_else(|| format!("{text} is no fault: one of {all:?}"))
     }

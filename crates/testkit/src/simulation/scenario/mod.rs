@@ -97,6 +97,8 @@ impl Scenario {
         let mut bucket = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0009);
         let controller_share = newest.random_range(0..10);
         faults.extend(Fault::CONTROLLER_FAULTS.iter().filter(|_| newest.random_range(0..10) < controller_share));
+        let mut old_data = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_000a);
+        faults.extend(Fault::OLD_DATA.iter().filter(|_| old_data.random_range(0..3) == 0));
         let unclean = newest.random_range(0..16) == 0;
         let groups = if later.random_range(0..2) == 0 { later.random_range(1..3) } else { 0 };
         let transactional = if transactions.random_range(0..3) == 0 { transactions.random_range(1..5) } else { 0 };

@@ -6,6 +6,7 @@ mod final_outage;
 mod membership;
 mod nemesis;
 mod node;
+mod old_data;
 mod settling;
 mod shares;
 mod transactions;
@@ -19,6 +20,7 @@ use raftsman_replica::Acks;
 
 use self::final_outage::FinalOutage;
 use self::node::SimNode;
+use self::old_data::OldData;
 use super::broker::BucketSettings;
 use super::client::{Admin, Client, ClientContext, Consumer, Deleter, Member, MemberSetup, Producer, ProducerSetup};
 use super::environment::Environment;
@@ -55,8 +57,9 @@ pub(crate) struct World {
     /// Nodes whose log disk fails or is about to, with the `life` of their process. An entry stays
     /// until the node has recovered.
     pub failing_disks: BTreeMap<i32, u64>,
-    /// Nodes whose log directory was wiped, and that had not recovered at the last check.
+    /// Nodes that have lost data, and that had not recovered at the last check.
     pub wiped: BTreeSet<i32>,
+    pub old_data: OldData,
     /// Set if the brokers have a bucket.
     pub bucket_settings: Option<BucketSettings>,
 }
@@ -78,6 +81,7 @@ impl World {
             unregistering: BTreeMap::new(),
             failing_disks: BTreeMap::new(),
             wiped: BTreeSet::new(),
+            old_data: OldData::default(),
             bucket_settings: None,
             scenario,
         };

@@ -42,6 +42,7 @@ impl World {
             NemesisEvent::Stopping { node, life, until_ms } => self.stop_when_allowed(node, life, until_ms),
             NemesisEvent::Join => self.join_new_broker(),
             NemesisEvent::Unregister => self.unregister_some_broker(),
+            NemesisEvent::ReturnDisk(node) => self.return_disk(node),
             NemesisEvent::Roll { node } => self.roll(node),
             NemesisEvent::Replace { node, life } | NemesisEvent::KillNow { node, life } => {
                 if self.is_up(node) && self.life(node) == life {
@@ -111,15 +112,20 @@ impl World {
                 let ppm = self.env.between(0, 100_000) as i64 - 50_000;
                 self.set_drift(node, ppm);
             }
-            Fault::ClockJump => {
-                // Less than the hour by which a client's timestamps may be off.
-                let by_ms = self.env.between(0, 7_000_000) as i64 - 3_500_000;
-                let leap = if self.env.one_in(4) { self.env.millis(0, 3000) } else { Duration::ZERO };
-                self.move_clocks(node, by_ms, leap);
-            }
+            Fault::ClockJump => self.jump_clocks(node),
+            Fault::RollBack => self.roll_back(node),
+            Fault::LoseTail => self.lose_tail(node),
+            Fault::StartEmpty => self.start_empty(node),
             fault if Fault::CONTROLLER_FAULTS.contains(&fault) => self.separate_from_controllers(fault, node, other),
             _ => {}
         }
+    }
+
+    fn jump_clocks(&mut self, node: i32) {
+        // Less than the hour by which a client's timestamps may be off.
+        let by_ms = self.env.between(0, 7_000_000) as i64 - 3_500_000;
+        let leap = if self.env.one_in(4) { self.env.millis(0, 3000) } else { Duration::ZERO };
+        self.move_clocks(node, by_ms, leap);
     }
 
     pub(super) fn break_some_connections(&mut self) {

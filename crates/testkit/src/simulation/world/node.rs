@@ -364,7 +364,7 @@ fn cluster_settings(scenario: &Scenario) -> ClusterSettings {
 /// Whether a broker runs with a directory that the cluster knows, and has all its replicas again.
 /// The image must have the broker's current registration; an older one could be from before the
 /// fault.
-fn has_recovered(
+pub(super) fn has_recovered(
     node: Option<&SimNode>,
     id: raftsman_types::BrokerId,
     image: &raftsman_metadata::MetadataImage,

@@ -90,8 +90,8 @@ impl World {
     }
 
     /// Whether faults may have removed every replica that could lead. After disk failures alone the
-    /// last known leader comes back, but not if its disk is wiped.
+    /// last known leader comes back, but not if it has lost its disk or the end of a segment.
     fn may_be_dead(&self) -> bool {
-        self.scenario.faults.contains(&Fault::Wipe)
+        self.scenario.faults.iter().any(|fault| matches!(fault, Fault::Wipe | Fault::LoseTail | Fault::StartEmpty))
     }
 }
