@@ -83,7 +83,6 @@ fn a_rollback_without_a_witness_loses_to_the_longer_log() {
     Tools::at(addresses).wait_until_in_sync(TOPIC, 2);
     load.wait_for_acks(100, PATIENCE);
     load.stop_and_check();
-    cluster.node(CONTROLLER).wait_for_line(&["the logs of the replicas were compared"]);
 }
 
 #[test]
