@@ -8,8 +8,10 @@ use raftsman_types::TopicId;
 
 use super::machines::{Machines, log_directory};
 use super::model::{Cleanup, Model, Outcome, Policy};
-use super::plan::{Action, Topic};
-use super::requests::{Requests, describe, only, partition_of};
+use super::offsets::CommittedOffsets;
+use super::plan::{TOPICS, assignments};
+use super::requests::{Requests, all, describe, partitions};
+use super::steps::{Action, Topic};
 use super::writing::{DAY_MS, OpenTransaction, SEGMENT_BYTES, Write};
 
 pub struct Operator {
@@ -18,13 +20,15 @@ pub struct Operator {
     pub standby: Option<Requests>,
     /// The folder of the [`Machines`].
     pub folder: PathBuf,
-    pub topics: BTreeMap<Topic, Model>,
+    /// The model of each partition.
+    pub topics: BTreeMap<Topic, Vec<Model>>,
+    pub offsets: CommittedOffsets,
     /// In the order of their deletion.
-    deleted: Vec<(TopicId, Model)>,
+    deleted: Vec<(TopicId, Vec<Model>)>,
     /// By producer.
     pub transactions: BTreeMap<usize, OpenTransaction>,
-    /// The log end of the topic that was last restored as a copy.
-    pub backed_up: Option<(Topic, i64)>,
+    /// The log ends of the topic that was last restored as a copy.
+    pub backed_up: Option<(Topic, Vec<i64>)>,
     last_id: u64,
 }
 
@@ -35,6 +39,7 @@ impl Operator {
             standby: machines.standby.as_ref().map(|cluster| Requests::new(cluster.access())),
             folder: machines.folder.path().to_owned(),
             topics: BTreeMap::new(),
+            offsets: CommittedOffsets::default(),
             deleted: Vec::new(),
             transactions: BTreeMap::new(),
             backed_up: None,
@@ -50,55 +55,51 @@ impl Operator {
     pub fn act(&mut self, action: &Action) {
         let what = &format!("{action:?}");
         match *action {
-            Action::Create { topic, ref replicas } => {
-                let (assignments, configs) = (vec![replicas.clone()], settings(Policy::KEEP));
-                self.requests.tools.create(&NewTopic {
-                    name: topic.into(),
-                    assignments,
-                    configs,
-                    ..Default::default()
-                });
-                self.topics.insert(topic, Model::new(Policy::KEEP));
-            }
+            Action::Create { topic, ref replicas } => self.create(topic, replicas),
             Action::Write { topic, first_key, age_days, producer } => self.write(topic, first_key, age_days, producer),
             Action::EndTransaction { producer, outcome } => self.end_transaction(producer, outcome),
             Action::Configure(topic, policy) => {
                 self.alter(ResourceKind::Topic, topic.into(), settings(policy));
-                self.model(topic).configure(policy);
+                self.models(topic).iter_mut().for_each(|model| model.configure(policy));
             }
             Action::ConfigureBroker { node, key, value } => self.configure_broker(node, key, value),
             Action::GrowMetadataLog => self.grow_metadata_log(),
+            Action::KeepTombstones(keeps) => TOPICS.into_iter().for_each(|topic| self.keep_tombstones(topic, keeps)),
             // The policy does not allow the request.
-            Action::DeleteRecords { topic, .. } if self.topics[topic].policy.cleanup == Cleanup::Compact => {}
+            Action::DeleteRecords { topic, .. } if self.topics[topic][0].policy.cleanup == Cleanup::Compact => {}
             Action::DeleteRecords { topic, percent } => {
-                let offset = self.topics[topic].end() * percent / 100;
-                let offsets = BTreeMap::from([(partition_of(topic), offset)]);
-                self.requests.retry(what, async |client| only(client.delete_records(&offsets).await));
-                self.model(topic).delete_before(offset);
+                let start = |model: &Model| model.end() * percent / 100;
+                let offsets = BTreeMap::from_iter(partitions(topic, self.topics[topic].iter().map(start)));
+                self.requests.retry(what, async |client| all(client.delete_records(&offsets).await));
+                self.models(topic).iter_mut().for_each(|model| model.delete_before(start(model)));
             }
             Action::Delete(topic) => {
                 let id = self.requests.retry(what, async |client| describe(client, topic).await).id;
                 self.requests.tools.delete_topic(topic);
-                self.deleted.extend(self.topics.remove(topic).map(|model| (id, model)));
+                self.deleted.extend(self.topics.remove(topic).map(|models| (id, models)));
+                self.offsets.allow_older(topic);
             }
             Action::Undelete { topic, later_deletions } => {
-                let (id, model) = self.deleted.remove(self.deleted.len() - 1 - later_deletions);
+                let (id, models) = self.deleted.remove(self.deleted.len() - 1 - later_deletions);
                 self.requests.retry(what, async |client| {
                     if describe(client, topic).await.is_err() {
                         self.requests.tools.run("topics", &["undelete", topic, "--topic-id", &id.to_string()])?;
                     }
                     Ok(())
                 });
-                self.topics.insert(topic, model);
+                self.topics.insert(topic, models);
             }
             Action::Reassign { topic, ref replicas } => self.requests.retry(what, async |client| {
-                only(client.alter_reassignments(&[(partition_of(topic), Some(replicas.clone()))]).await?)
+                let targets = Vec::from_iter(partitions(topic, assignments(topic, replicas).into_iter().map(Some)));
+                all(client.alter_reassignments(&targets).await?)
             }),
             Action::MoveDisk { topic, disk } => self.requests.retry(what, async |client| {
                 client.topic(topic).await?;
-                for node in &describe(client, topic).await?.partitions[0].replicas {
-                    let path = log_directory(&self.folder, *node, disk).display().to_string();
-                    only(client.alter_replica_log_dirs(*node, &[(partition_of(topic), path)]).await?)?;
+                for (at, state) in partitions(topic, describe(client, topic).await?.partitions) {
+                    for node in state.replicas {
+                        let path = log_directory(&self.folder, node, disk).display().to_string();
+                        all(client.alter_replica_log_dirs(node, &[(at.clone(), path)]).await?)?;
+                    }
                 }
                 Ok(())
             }),
@@ -111,27 +112,43 @@ impl Operator {
         }
     }
 
-    pub fn model(&mut self, topic: Topic) -> &mut Model {
+    pub fn models(&mut self, topic: Topic) -> &mut [Model] {
         self.topics.get_mut(topic).expect("a plan uses only topics that exist")
     }
 
+    fn create(&mut self, topic: Topic, replicas: &[i32]) {
+        let (assignments, configs) = (assignments(topic, replicas), settings(Policy::KEEP));
+        self.topics.insert(topic, vec![Model::new(Policy::KEEP); assignments.len()]);
+        self.requests.tools.create(&NewTopic { name: topic.into(), assignments, configs, ..Default::default() });
+    }
+
     fn write(&mut self, topic: Topic, first_key: u64, age_days: i64, producer: Option<usize>) {
-        let id = self.next_id();
-        let write = Write::new(id, topic, first_key, age_days, producer.is_none());
-        let (records, transaction) = match producer {
-            None => (write.send(&self.requests), None),
-            Some(producer) => {
-                let begin = || OpenTransaction::begin(&self.requests, producer, id);
-                let transaction = self.transactions.entry(producer).or_insert_with(begin);
-                (transaction.send(write), Some(transaction.id))
-            }
-        };
-        self.model(topic).append(records, age_days, transaction);
+        for (at, index) in partitions(topic, 0..self.topics[topic].len()) {
+            let id = self.next_id();
+            let write = Write::new(id, at, first_key, age_days, producer.is_none());
+            let (records, transaction) = match producer {
+                None => (write.send(&self.requests), None),
+                Some(producer) => {
+                    let begin = || OpenTransaction::begin(&self.requests, producer, id);
+                    let transaction = self.transactions.entry(producer).or_insert_with(begin);
+                    (transaction.send(write), Some(transaction.id))
+                }
+            };
+            self.models(topic)[index].append(records, age_days, transaction);
+        }
+        if producer.is_none() {
+            self.offsets.commit(&self.requests, partitions(topic, self.topics[topic].iter().map(Model::end)).collect());
+        }
+    }
+
+    pub fn keep_tombstones(&self, topic: Topic, keeps: bool) {
+        let ms = if keeps { 2 * DAY_MS } else { 1000 };
+        self.alter(ResourceKind::Topic, topic.into(), [("delete.retention.ms".into(), ms.to_string())].into());
     }
 
     fn end_transaction(&mut self, producer: usize, outcome: Outcome) {
         let Some(transaction) = self.transactions.remove(&producer) else { return };
-        for model in self.topics.values_mut().chain(self.deleted.iter_mut().map(|(_, model)| model)) {
+        for model in self.topics.values_mut().chain(self.deleted.iter_mut().map(|(_, models)| models)).flatten() {
             model.end_transaction(transaction.id, outcome);
         }
         transaction.end(outcome);
@@ -153,7 +170,7 @@ impl Operator {
         });
     }
 
-    pub fn alter(&self, kind: ResourceKind, name: String, settings: BTreeMap<String, String>) {
+    fn alter(&self, kind: ResourceKind, name: String, settings: BTreeMap<String, String>) {
         let resource = ConfigResource { kind, name };
         let changes = Vec::from_iter(settings.into_iter().map(|(key, value)| ConfigChange::Set(key, value)));
         self.requests.retry("a config change", async |client| Ok(client.alter_configs(&resource, &changes).await?));

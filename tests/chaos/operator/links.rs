@@ -1,13 +1,14 @@
 //! Cluster links between the cluster under test and a second cluster, in both directions.
 
-use raftsman_client::{OffsetAt, ResourceKind};
+use raftsman_client::OffsetAt;
 use raftsman_protocol::messages::alter_link::AlterLinkRequest;
+use raftsman_types::TopicPartition;
 
 use super::actions::Operator;
 use super::checks::check_leader;
-use super::plan::Topic;
-use super::requests::Requests;
-use super::writing::{DAY_MS, Write};
+use super::requests::{Requests, list_offset, partitions};
+use super::steps::Topic;
+use super::writing::Write;
 
 const LINK: &str = "model";
 
@@ -16,19 +17,15 @@ impl Operator {
         self.standby.as_ref().expect("a plan with links has a second cluster")
     }
 
-    fn keep_tombstones(&self, topic: Topic, ms: i64) {
-        self.alter(ResourceKind::Topic, topic.into(), [("delete.retention.ms".into(), ms.to_string())].into());
-    }
-
     pub fn link_away(&mut self, topic: Topic) {
         // Otherwise every fault and clock jump would stop the link with `tombstones-missed`.
-        self.keep_tombstones(topic, 2 * DAY_MS);
+        self.keep_tombstones(topic, true);
         self.settle();
         create(self.standby(), &self.requests, topic);
     }
 
     pub fn await_copy(&self, topic: Topic) {
-        catch_up(self.standby(), &self.requests, topic);
+        partitions(topic, &self.topics[topic]).for_each(|(at, _)| catch_up(self.standby(), &self.requests, &at));
     }
 
     pub fn switch_away(&self, topic: Topic, is_failover: bool) {
@@ -37,14 +34,20 @@ impl Operator {
             self.await_copy(topic);
         }
         switch(standby, is_failover);
-        check_leader(standby, topic, &self.topics[topic].linked(), standby.offset(topic, OffsetAt::Latest));
+        for (at, model) in partitions(topic, &self.topics[topic]) {
+            check_leader(standby, &at, &model.linked(), standby.offset(&at, OffsetAt::Latest));
+        }
     }
 
     pub fn link_back(&mut self, topic: Topic, recopies: bool) {
-        let records = Write::new(self.next_id(), topic, 0, 30, true).send(self.standby());
-        let model = self.model(topic);
-        *model = model.linked();
-        model.append(records, 30, None);
+        for (at, index) in partitions(topic, 0..self.topics[topic].len()) {
+            let records = Write::new(self.next_id(), at, 0, 30, true).send(self.standby());
+            let model = &mut self.models(topic)[index];
+            *model = model.linked();
+            model.append(records, 30, None);
+        }
+        // The link copies the second cluster's offsets, which may be older.
+        self.offsets.allow_older(topic);
         create(&self.requests, self.standby(), topic);
         // A coordinator that restarts may repeat a transaction marker after the promotion.
         let state = wait_for_topic(&self.requests, &["following", "failed"]);
@@ -53,13 +56,13 @@ impl Operator {
             wait_for_topic(&self.requests, &["following"]);
         }
         self.settle();
-        catch_up(&self.requests, self.standby(), topic);
+        partitions(topic, &self.topics[topic]).for_each(|(at, _)| catch_up(&self.requests, self.standby(), &at));
     }
 
     pub fn switch_back(&self, topic: Topic, is_failover: bool) {
         switch(&self.requests, is_failover);
         self.standby().tools.delete_topic(topic);
-        self.keep_tombstones(topic, 1000);
+        self.keep_tombstones(topic, false);
     }
 }
 
@@ -84,13 +87,13 @@ fn wait_for_topic(cluster: &Requests, states: &[&str]) -> String {
     })
 }
 
-fn catch_up(destination: &Requests, source: &Requests, topic: Topic) {
-    let [start, end] = [OffsetAt::Earliest, OffsetAt::Latest].map(|at| source.offset(topic, at));
-    destination.retry(&format!("a copy of {topic} with the offsets {start}..{end}"), async |client| {
+fn catch_up(destination: &Requests, source: &Requests, partition: &TopicPartition) {
+    let [start, end] = [OffsetAt::Earliest, OffsetAt::Latest].map(|at| source.offset(partition, at));
+    destination.retry(&format!("a copy of {partition} with the offsets {start}..{end}"), async |client| {
         let links = client.describe_links(Some(LINK)).await?;
         let mut partitions = links.iter().flat_map(|link| &link.topics).flat_map(|topic| &topic.partitions);
-        let has_end = partitions.any(|it| it.lag == 0 && it.end_offset >= end);
-        if has_end && super::requests::list_offset(client, topic, OffsetAt::Earliest).await? >= start {
+        let has_end = partitions.any(|it| it.index == partition.partition && it.lag == 0 && it.end_offset >= end);
+        if has_end && list_offset(client, partition, OffsetAt::Earliest).await? >= start {
             Ok(())
         } else {
             Err(format!("{links:?}").into())

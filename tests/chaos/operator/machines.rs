@@ -4,15 +4,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, try_wait_until};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, try_wait_until, wait_until};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use super::plan::{Absence, DISKS, Fault, NODES, Operation, Stop};
+use super::plan::{DISKS, NODES, Operation};
+use super::steps::{Absence, Fault, Outage, Stop};
 use crate::cluster::full_disk::SmallDisk;
 
 /// Long enough for a node to notice a shifted clock or a full disk, and to copy missing replicas.
-const FAULT_DURATION: Duration = Duration::from_millis(1500);
+pub const FAULT_DURATION: Duration = Duration::from_millis(1500);
 /// How much longer a fault lasts if the actions are not done. They may be blocked by the fault.
 const FAULT_EXTENSION: Duration = Duration::from_secs(2);
 
@@ -67,7 +68,7 @@ fn mount_point(folder: &Path, node: i32, disk: usize) -> PathBuf {
     folder.join(format!("disk-{node}-{disk}"))
 }
 
-fn metadata_directory(folder: &Path, node: i32) -> PathBuf {
+pub fn metadata_directory(folder: &Path, node: i32) -> PathBuf {
     folder.join(format!("metadata-{node}"))
 }
 
@@ -102,7 +103,15 @@ impl Machines {
     /// The part of a fault that comes before the step's actions.
     pub fn begin(&mut self, fault: &Fault) {
         match *fault {
-            Fault::Restart { .. } | Fault::AllDisksLost => {}
+            Fault::RestoreSnapshot { node, stop, outage: Some(Outage::Staggered), .. } => {
+                self.stop_other_voter(node, stop);
+            }
+            Fault::Restart { .. }
+            | Fault::Snapshot { .. }
+            | Fault::RestoreSnapshot { .. }
+            | Fault::LostTail { .. }
+            | Fault::AllDisksLost => {}
+            Fault::EmptyStart { node, directories, stop } => self.start_empty(node, directories, stop),
             Fault::Down { node, stop } => self.stop(&[node], stop),
             Fault::MissingDisk { node, disk, absence, stop } => {
                 self.stop(&[node], stop);
@@ -123,8 +132,11 @@ impl Machines {
     /// Lets a fault last while the actions run, and repairs it.
     pub fn end(&mut self, fault: &Fault, are_actions_done: impl Fn() -> bool) {
         match fault {
-            Fault::AllDisksLost => {}
+            Fault::AllDisksLost | Fault::Snapshot { .. } => {}
             Fault::Restart { after_ms, .. } => std::thread::sleep(Duration::from_millis(*after_ms)),
+            Fault::RestoreSnapshot { .. } | Fault::LostTail { .. } => {
+                wait_until("the actions", PATIENCE, are_actions_done)
+            }
             _ => {
                 std::thread::sleep(FAULT_DURATION);
                 let _ = try_wait_until("the actions", FAULT_EXTENSION, are_actions_done);
@@ -143,6 +155,15 @@ impl Machines {
                 }
                 fs::rename(path.with_extension("away"), &path).expect("the directory can be renamed");
             }
+            Fault::Snapshot { node, stop } => self.take_snapshot(node, stop),
+            Fault::RestoreSnapshot { node, directories, stop, outage } => {
+                self.restore_snapshot(node, directories, stop, outage);
+            }
+            Fault::LostTail { ref nodes, tail, percent, stop } => {
+                self.stop(nodes, stop);
+                self.cut_tails(nodes[0], tail, percent);
+            }
+            Fault::EmptyStart { node, directories, stop } => self.return_directories(node, directories, stop),
             Fault::FullDisk { node, disk } => self.small_disks[node as usize - 1][disk].free_space(),
             Fault::ClockJump { ref nodes, .. } => self.shift_clocks(nodes, 0),
         }
@@ -161,7 +182,7 @@ impl Machines {
         self.cluster.start_nodes();
     }
 
-    fn stop(&mut self, nodes: &[i32], stop: Stop) {
+    pub fn stop(&mut self, nodes: &[i32], stop: Stop) {
         for node in nodes {
             assert!(self.cluster.node(*node).is_running(), "node {node} has ended by itself");
             self.cluster.node(*node).signal(if stop == Stop::Clean { Signal::TERM } else { Signal::KILL });

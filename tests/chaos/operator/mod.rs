@@ -2,17 +2,20 @@
 //! faults, after each of which all records are compared with a model. Records are weeks old and the
 //! brokers' defaults are destructive, so a replica that acts on the wrong settings loses data.
 //!
-//! Reading order: [`model`] (what must be readable), [`plan`] (the steps of a seed), [`actions`] and
-//! [`machines`] (how steps are carried out), [`checks`].
+//! Reading order: [`model`] (what must be readable), [`plan`] (the [`steps`] of a seed), [`actions`],
+//! [`machines`] and [`stale_data`] (how steps are carried out), [`checks`].
 
 mod actions;
 mod checks;
 mod links;
 mod machines;
 mod model;
+mod offsets;
 mod plan;
 mod requests;
 mod restores;
+mod stale_data;
+mod steps;
 mod writing;
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -24,7 +27,9 @@ use raftsman_testkit::{Need, require, target};
 use super::campaign::{chosen, number, words_of};
 use actions::Operator;
 use machines::Machines;
-use plan::{Fault, OPERATIONS, Operation, Step, plan};
+use model::Model;
+use plan::{OPERATIONS, Operation, plan};
+use steps::{Fault, Step};
 
 /// How long retention, compaction and uploads work on the result of a step before it is checked.
 /// The checks hold at any time; the pause only lets them find more.
@@ -63,12 +68,20 @@ fn take_step(step: &Step, operator: &mut Operator, machines: &mut Machines) {
         step.fault.iter().for_each(|fault| machines.end(fault, || acting.is_finished()));
         acting.join().unwrap_or_else(|panic| resume_unwind(panic));
     });
-    if let Some(Fault::AllDisksLost) = step.fault {
-        operator.restore_cluster(machines);
+    match step.fault {
+        Some(Fault::AllDisksLost) => operator.restore_cluster(machines),
+        Some(Fault::RestoreSnapshot { .. } | Fault::EmptyStart { .. }) => {
+            operator.topics.values_mut().flatten().for_each(Model::forget_replicas);
+        }
+        _ => {}
     }
     operator.settle();
     std::thread::sleep(BACKGROUND_WORK);
     operator.check();
+    // No fault here loses metadata, so none may need an operator's confirmation.
+    for node in &machines.cluster.nodes {
+        assert_eq!(node.lines_with(&["deletion is suspended", "resume-deletion"]), [""; 0], "node {}", node.id);
+    }
 }
 
 fn command(seed: u64, operations: &[Operation]) -> String {
@@ -129,6 +142,21 @@ fn restored_topics_are_complete() {
 #[test]
 fn undeleted_topics_keep_their_transactions() {
     run(1, &[Operation::Undelete, Operation::Recreate, Operation::Restart]);
+}
+
+#[test]
+fn a_snapshot_that_starts_first_after_an_outage_loses_no_record() {
+    run(5, &[Operation::SnapshotOutage]);
+}
+
+#[test]
+fn a_snapshot_that_meets_a_voter_which_stopped_earlier_loses_no_record() {
+    run(6, &[Operation::SnapshotOutage]);
+}
+
+#[test]
+fn a_node_with_outdated_or_truncated_files_rejoins() {
+    run(7, &[Operation::Snapshot, Operation::LostTail, Operation::EmptyStart]);
 }
 
 #[test]

@@ -181,15 +181,18 @@ impl Model {
         }
     }
 
+    /// Notes that a replica has gone back in time. It may have records that compaction had removed.
+    pub fn forget_replicas(&mut self) {
+        self.entries.values_mut().for_each(|entry| entry.if_obsolete = Readable::May);
+    }
+
     /// The model of a copy that a cluster link has made, and that is compacted independently.
     pub fn linked(&self) -> Model {
         let mut copy = self.clone();
         copy.apply_policies();
-        for entry in copy.entries.values_mut() {
-            entry.if_obsolete = Readable::May;
-            if entry.outcome == Outcome::Open {
-                entry.outcome = Outcome::Aborted;
-            }
+        copy.forget_replicas();
+        for entry in copy.entries.values_mut().filter(|entry| entry.outcome == Outcome::Open) {
+            entry.outcome = Outcome::Aborted;
         }
         copy
     }

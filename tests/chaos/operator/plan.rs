@@ -6,10 +6,8 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 
 use super::model::{Cleanup, Outcome, Policy};
+use super::steps::{Absence, Action, Directories, Fault, Outage, Step, Stop, Tail, Topic};
 
-pub type Topic = &'static str;
-
-/// Each topic has one partition.
 pub const TOPICS: [Topic; 3] = ["a", "b", "c"];
 pub const NODES: [i32; 3] = [1, 2, 3];
 pub const DISKS: [usize; 2] = [0, 1];
@@ -17,6 +15,13 @@ pub const DISKS: [usize; 2] = [0, 1];
 const CLEANER_RATE: &str = "log.cleaner.io.max.bytes.per.second";
 const UPLOAD_RATE: &str = "remote.log.manager.copy.max.bytes.per.second";
 const UNLIMITED: &str = "1000000000";
+
+/// The replicas of each partition of a topic, given those of partition 0. The last topic has one
+/// partition, and the others have two.
+pub fn assignments(topic: Topic, replicas: &[i32]) -> Vec<Vec<i32>> {
+    let shifted = |by: i32| replicas.iter().map(|node| (node + by - 1) % NODES.len() as i32 + 1).collect();
+    (0..if topic == TOPICS[2] { 1 } else { 2 }).map(shifted).collect()
+}
 
 /// A task of an operator, or an incident. It takes one or more steps, and leaves all topics in existence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,6 +46,12 @@ pub enum Operation {
     LinkPromote,
     /// The same, but the second cluster takes over during an open transaction.
     LinkFailover,
+    /// Directories of a node go back to a snapshot while the other nodes run.
+    Snapshot,
+    /// The same while all nodes are stopped. The restored node starts first, with one other node.
+    SnapshotOutage,
+    LostTail,
+    EmptyStart,
     /// This and the next two also add their faults to the steps of other operations.
     Restart,
     FullDisk,
@@ -64,129 +75,14 @@ pub const OPERATIONS: &[(&str, Operation)] = &[
     ("restore-cluster", Operation::RestoreCluster),
     ("link-promote", Operation::LinkPromote),
     ("link-failover", Operation::LinkFailover),
+    ("snapshot", Operation::Snapshot),
+    ("snapshot-outage", Operation::SnapshotOutage),
+    ("lost-tail", Operation::LostTail),
+    ("empty-start", Operation::EmptyStart),
     ("restart", Operation::Restart),
     ("full-disk", Operation::FullDisk),
     ("clock-jump", Operation::ClockJump),
 ];
-
-#[derive(Debug, Clone)]
-pub enum Action {
-    Create {
-        topic: Topic,
-        replicas: Vec<i32>,
-    },
-    /// With a `producer`, the records are part of its transaction, which begins if necessary.
-    Write {
-        topic: Topic,
-        first_key: u64,
-        age_days: i64,
-        producer: Option<usize>,
-    },
-    EndTransaction {
-        producer: usize,
-        outcome: Outcome,
-    },
-    Configure(Topic, Policy),
-    /// Without a `node`, the default of all brokers.
-    ConfigureBroker {
-        node: Option<i32>,
-        key: &'static str,
-        value: &'static str,
-    },
-    DeleteRecords {
-        topic: Topic,
-        percent: i64,
-    },
-    /// Many harmless config changes. A starting broker stays on old metadata while it replays them.
-    GrowMetadataLog,
-    Delete(Topic),
-    /// Undoes the deletion that `later_deletions` others have followed.
-    Undelete {
-        topic: Topic,
-        later_deletions: usize,
-    },
-    Reassign {
-        topic: Topic,
-        replicas: Vec<i32>,
-    },
-    /// Moves each replica to this log directory of its broker.
-    MoveDisk {
-        topic: Topic,
-        disk: usize,
-    },
-    /// Restores the topic under another name, and checks the copy.
-    RestoreCopy(Topic),
-    /// The second cluster starts to follow the topic.
-    LinkAway(Topic),
-    /// Waits until the second cluster has all records.
-    AwaitCopy(Topic),
-    /// Promotes or fails over the second cluster's copy, and checks it.
-    SwitchAway {
-        topic: Topic,
-        is_failover: bool,
-    },
-    /// Writes to the second cluster's copy, and follows that copy from this cluster.
-    LinkBack {
-        topic: Topic,
-        recopies: bool,
-    },
-    SwitchBack {
-        topic: Topic,
-        is_failover: bool,
-    },
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stop {
-    Clean,
-    Kill,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Absence {
-    /// The directory is not in `log.dirs`.
-    Unlisted,
-    Unreadable,
-    /// The node finds an empty mount point. What it writes there is lost when the disk returns.
-    Unmounted,
-}
-
-/// What happens to the cluster during a step's actions. It is repaired before the step is checked.
-#[derive(Debug, Clone)]
-pub enum Fault {
-    /// The nodes restart this long after the actions began.
-    Restart {
-        nodes: Vec<i32>,
-        stop: Stop,
-        after_ms: u64,
-    },
-    Down {
-        node: i32,
-        stop: Stop,
-    },
-    MissingDisk {
-        node: i32,
-        disk: usize,
-        absence: Absence,
-        stop: Stop,
-    },
-    FullDisk {
-        node: i32,
-        disk: usize,
-    },
-    ClockJump {
-        nodes: Vec<i32>,
-        hours: i64,
-    },
-    /// After the actions all disks are lost, and a new cluster is restored from the bucket.
-    AllDisksLost,
-}
-
-#[derive(Debug, Clone)]
-pub struct Step {
-    pub actions: Vec<Action>,
-    pub fault: Option<Fault>,
-}
 
 /// Each of the operations once, in a random order and with random arguments.
 pub fn plan(seed: u64, operations: &[Operation]) -> Vec<Step> {
@@ -258,12 +154,57 @@ impl Planner<'_> {
                 self.step([Action::RestoreCopy(topic)]);
                 self.steps.push(Step { actions: vec![write], fault: Some(Fault::AllDisksLost) });
             }
+            Operation::Snapshot | Operation::SnapshotOutage | Operation::LostTail | Operation::EmptyStart => {
+                self.outdate_node(operation, topic);
+            }
             Operation::Restart | Operation::FullDisk | Operation::ClockJump => {
                 let fault = self.fault_of(operation);
-                let actions = TOPICS.map(|topic| self.write(topic, None)).into();
-                self.steps.push(Step { actions, fault });
+                self.write_during(&TOPICS, fault);
             }
         }
+    }
+
+    fn write_during(&mut self, topics: &[Topic], fault: Option<Fault>) {
+        let actions = topics.iter().map(|topic| self.write(topic, None)).collect();
+        self.steps.push(Step { actions, fault });
+    }
+
+    /// One node loses data. Every partition first gets a replica on another node, so no record may be lost.
+    fn outdate_node(&mut self, operation: Operation, topic: Topic) {
+        let (nodes, stop) = (self.nodes(NODES.len()), self.stop());
+        let (node, placed) = (nodes[0], [self.nodes(3), self.nodes(2), vec![nodes[1]]]);
+        let moves = TOPICS.into_iter().zip(placed).map(|(topic, replicas)| Action::Reassign { topic, replicas });
+        self.step(Vec::from_iter(moves.chain([Action::KeepTombstones(true)])));
+        let disk = Directories::Disk(self.one_of(&DISKS));
+        match operation {
+            Operation::LostTail => {
+                // Only a crash leaves a journal.
+                for (tail, stop) in [(Tail::Segment, stop), (Tail::Journal, Stop::Kill)] {
+                    let (nodes, percent) = (nodes[..self.one_of(&[1, 3])].to_vec(), self.one_of(&[0, 30, 60, 99]));
+                    self.write_during(&TOPICS, Some(Fault::LostTail { nodes, tail, percent, stop }));
+                }
+            }
+            Operation::EmptyStart => {
+                let directories = self.one_of(&[Directories::All, Directories::All, Directories::Metadata]);
+                self.write_during(&TOPICS, Some(Fault::EmptyStart { node, directories, stop }));
+            }
+            _ => {
+                let directories = self.one_of(&[Directories::All, Directories::All, Directories::Metadata, disk]);
+                let outage = self.one_of(&[Outage::Staggered, Outage::Staggered, Outage::Simultaneous]);
+                let outage = (operation == Operation::SnapshotOutage).then_some(outage);
+                let copied = self.one_of(&[None, None, Some(Stop::Clean), Some(Stop::Kill)]);
+                self.write_during(&TOPICS, Some(Fault::Snapshot { node, stop: copied }));
+                self.configure(topic, &[Cleanup::Delete, Cleanup::Compact]);
+                // A snapshot shows its age only if the other nodes have seen a later generation.
+                let needs_restart = outage.is_some() && copied.is_none();
+                let restart = needs_restart.then(|| Fault::Restart { nodes: vec![node], stop, after_ms: 0 });
+                self.write_during(&TOPICS, restart);
+                // Only the first topic takes writes while any one node is down.
+                self.write_during(&TOPICS[..1], Some(Fault::RestoreSnapshot { node, directories, stop, outage }));
+            }
+        }
+        let write = self.write(topic, None);
+        self.step([Action::KeepTombstones(false), write]);
     }
 
     /// Adds a step, possibly with a fault.

@@ -31,12 +31,18 @@ pub struct Requests {
     pub runtime: Runtime,
 }
 
-pub fn partition_of(topic: &str) -> TopicPartition {
-    TopicPartition { topic: topic.into(), partition: 0 }
+/// Pairs the partitions of a topic with one item each.
+pub fn partitions<T>(topic: &str, items: impl IntoIterator<Item = T>) -> impl Iterator<Item = (TopicPartition, T)> {
+    (0..).map(move |partition| TopicPartition { topic: topic.into(), partition }).zip(items)
+}
+
+/// Fails unless a request has succeeded for all its partitions.
+pub fn all<T>(results: ByPartition<T>) -> Attempt<()> {
+    Ok(results.into_values().try_for_each(|result| result.map(drop))?)
 }
 
 /// The result of a request for one partition.
-pub fn only<T>(results: ByPartition<T>) -> Attempt<T> {
+fn only<T>(results: ByPartition<T>) -> Attempt<T> {
     Ok(results.into_values().next().ok_or("the answer has no partition")??)
 }
 
@@ -45,8 +51,8 @@ pub async fn describe(client: &Client, topic: &str) -> Attempt<TopicMetadata> {
     Ok(described.filter(|topic| !topic.partitions.is_empty()).ok_or("the topic does not exist")?)
 }
 
-pub async fn list_offset(client: &Client, topic: &str, at: OffsetAt) -> Attempt<i64> {
-    Ok(only(client.list_offsets([partition_of(topic)], at).await)?.ok_or("there is no such offset")?.offset)
+pub async fn list_offset(client: &Client, partition: &TopicPartition, at: OffsetAt) -> Attempt<i64> {
+    Ok(only(client.list_offsets([partition.clone()], at).await)?.ok_or("there is no such offset")?.offset)
 }
 
 fn content(key: Option<Bytes>, value: Option<Bytes>) -> Content {
@@ -76,19 +82,19 @@ impl Requests {
         }
     }
 
-    pub fn offset(&self, topic: &str, at: OffsetAt) -> i64 {
-        self.retry(&format!("the offsets of {topic}"), async |client| list_offset(client, topic, at).await)
+    pub fn offset(&self, partition: &TopicPartition, at: OffsetAt) -> i64 {
+        self.retry(&format!("the offsets of {partition}"), async |client| list_offset(client, partition, at).await)
     }
 
     /// Reads from the leader all that it offers, which must reach `end`.
-    pub fn read(&self, topic: &str, isolation: Isolation, end: i64) -> Records {
-        self.retry(&format!("a read of {topic} ({isolation:?}) up to offset {end}"), async |client| {
+    pub fn read(&self, partition: &TopicPartition, isolation: Isolation, end: i64) -> Records {
+        self.retry(&format!("a read of {partition} ({isolation:?}) up to offset {end}"), async |client| {
             let (mut records, began) = (Records::new(), Instant::now());
-            let mut from = list_offset(client, topic, OffsetAt::Earliest).await?;
+            let mut from = list_offset(client, partition, OffsetAt::Earliest).await?;
             while began.elapsed() < PATIENCE / 4 {
                 let read_committed = isolation == Isolation::Committed;
                 let request = ReadRequest { from, max_bytes: FETCH_BYTES, max_wait: RETRY_BACKOFF, read_committed };
-                let read = client.read_records(&partition_of(topic), request).await?;
+                let read = client.read_records(partition, request).await?;
                 records.extend(read.records.into_iter().map(|r| (r.offset, content(r.key, r.value))));
                 from = read.next;
                 if from >= end.max(read.end) {
@@ -100,13 +106,13 @@ impl Requests {
     }
 
     /// Reads what one replica has of these offsets, with `read_uncommitted` (KIP-392).
-    pub fn read_replica(&self, topic: &str, node: i32, start: i64, end: i64) -> Records {
-        self.retry(&format!("a read of {topic} on broker {node} up to offset {end}"), async |client| {
-            client.topic(topic).await?;
+    pub fn read_replica(&self, partition: &TopicPartition, node: i32, start: i64, end: i64) -> Records {
+        self.retry(&format!("a read of {partition} on broker {node} up to offset {end}"), async |client| {
+            client.topic(&partition.topic).await?;
             let connection = client.connection(node, Lane::Fetch).await?;
-            let (mut records, mut from) = (Records::new(), start.max(replica_start(&connection, topic).await?));
+            let (mut records, mut from) = (Records::new(), start.max(replica_start(&connection, partition).await?));
             while from < end {
-                let answer = connection.request(&fetch(topic, from), FETCH_VERSION).await?;
+                let answer = connection.request(&fetch(partition, from), FETCH_VERSION).await?;
                 let data = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
                 let data = data.ok_or("the answer has no partition")?;
                 let mut next = from;
@@ -128,16 +134,25 @@ impl Requests {
     }
 }
 
-async fn replica_start(connection: &Connection, topic: &str) -> Attempt<i64> {
-    let partitions = vec![ListOffsetsPartition { timestamp: OffsetAt::Earliest.timestamp(), ..Default::default() }];
-    let topics = vec![ListOffsetsTopic { name: Str::copy_from(topic), partitions }];
+async fn replica_start(connection: &Connection, partition: &TopicPartition) -> Attempt<i64> {
+    let partitions = vec![ListOffsetsPartition {
+        partition_index: partition.partition,
+        timestamp: OffsetAt::Earliest.timestamp(),
+        ..Default::default()
+    }];
+    let topics = vec![ListOffsetsTopic { name: Str::copy_from(&partition.topic), partitions }];
     let request = ListOffsetsRequest { replica_id: DEBUGGING_REPLICA_ID, topics, ..Default::default() };
     let answer = connection.request(&request, LIST_OFFSETS_VERSION).await?;
     Ok(answer.topics.iter().flat_map(|topic| &topic.partitions).next().ok_or("the answer has no partition")?.offset)
 }
 
-fn fetch(topic: &str, fetch_offset: i64) -> FetchRequest {
-    let partitions = vec![FetchPartition { fetch_offset, partition_max_bytes: FETCH_BYTES, ..Default::default() }];
-    let topics = vec![FetchTopic { topic: Str::copy_from(topic), partitions, ..Default::default() }];
+fn fetch(partition: &TopicPartition, fetch_offset: i64) -> FetchRequest {
+    let partitions = vec![FetchPartition {
+        partition: partition.partition,
+        fetch_offset,
+        partition_max_bytes: FETCH_BYTES,
+        ..Default::default()
+    }];
+    let topics = vec![FetchTopic { topic: Str::copy_from(&partition.topic), partitions, ..Default::default() }];
     FetchRequest { replica_id: -1, max_wait_ms: 500, min_bytes: 1, session_epoch: -1, topics, ..Default::default() }
 }

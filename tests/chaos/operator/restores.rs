@@ -7,8 +7,9 @@ use super::actions::Operator;
 use super::checks::check_leader;
 use super::machines::{Machines, bucket_url};
 use super::model::{Isolation, Model};
-use super::plan::{TOPICS, Topic};
-use super::requests::Attempt;
+use super::plan::TOPICS;
+use super::requests::{Attempt, partitions};
+use super::steps::Topic;
 
 impl Operator {
     /// Restores and checks copies of a topic until one has all its records. An open transaction may
@@ -18,10 +19,10 @@ impl Operator {
         wait_until(&format!("a backup of all records of {topic}"), PATIENCE, || {
             let name = format!("{topic}-copy-{}", self.next_id());
             self.requests.retry("a restore", async |_| self.restore(&cluster_id, &["--topic", topic, "--as", &name]));
-            let (end, model) = (self.check_restored(topic, &name).end(), &self.topics[topic]);
+            let ends = Vec::from_iter(self.check_restored(topic, &name).iter().map(Model::end));
             self.requests.tools.delete_topic(&name);
-            self.backed_up = Some((topic, end));
-            end == model.end() || model.stable_end() < model.end()
+            let is_done = |(end, model): (&i64, &Model)| *end == model.end() || model.stable_end() < model.end();
+            self.backed_up.insert((topic, ends)).1.iter().zip(&self.topics[topic]).all(is_done)
         });
     }
 
@@ -32,12 +33,11 @@ impl Operator {
         machines.replace_all_disks();
         self.requests.retry("a restore", async |_| self.restore(&cluster_id, &[]));
         self.topics = TOPICS.map(|topic| (topic, self.check_restored(topic, topic))).into();
+        TOPICS.into_iter().for_each(|topic| self.offsets.allow_older(topic));
         if let Some((topic, earlier)) = self.backed_up.take() {
-            let end = self.topics[topic].end();
-            assert!(
-                end >= earlier,
-                "topic {topic} is restored up to offset {end}; an earlier backup reached {earlier}"
-            );
+            for (at, (end, earlier)) in partitions(topic, self.topics[topic].iter().map(Model::end).zip(earlier)) {
+                assert!(end >= earlier, "{at} is restored up to offset {end}; an earlier backup reached {earlier}");
+            }
         }
     }
 
@@ -63,11 +63,14 @@ impl Operator {
         Ok(self.requests.tools.run("restore", &[&source, arguments].concat())?)
     }
 
-    fn check_restored(&self, original: Topic, name: &str) -> Model {
-        let end = self.requests.offset(name, OffsetAt::Latest);
-        let committed = self.requests.read(name, Isolation::Committed, end);
-        let model = self.topics[original].restored(end, &committed).unwrap_or_else(|why| panic!("topic {name}: {why}"));
-        check_leader(&self.requests, name, &model, end);
-        model
+    fn check_restored(&self, original: Topic, name: &str) -> Vec<Model> {
+        let restored = partitions(name, &self.topics[original]).map(|(at, model)| {
+            let end = self.requests.offset(&at, OffsetAt::Latest);
+            let committed = self.requests.read(&at, Isolation::Committed, end);
+            let model = model.restored(end, &committed).unwrap_or_else(|why| panic!("{at}: {why}"));
+            check_leader(&self.requests, &at, &model, end);
+            model
+        });
+        restored.collect()
     }
 }

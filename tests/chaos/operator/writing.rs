@@ -6,6 +6,7 @@ use raftsman_client::{
     ClientError, Delivery, Producer, ProducerOptions, ProducerRecord, TransactionOptions, TransactionalProducer,
 };
 use raftsman_testkit::{PATIENCE, timed_out};
+use raftsman_types::TopicPartition;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::model::{Content, Outcome, Records};
@@ -14,29 +15,29 @@ use super::requests::Requests;
 pub const DAY_MS: i64 = 86_400_000;
 pub const SEGMENT_BYTES: usize = 1024;
 
-/// The records of one action. They fill about two segments, and overwrite each of their keys.
+/// The records of one action for one partition. They fill about two segments, and overwrite each of their keys.
 #[derive(Clone)]
 pub struct Write {
-    topic: &'static str,
+    at: TopicPartition,
     age_days: i64,
     contents: Vec<Content>,
 }
 
 impl Write {
     /// `id` makes the values unique.
-    pub fn new(id: u64, topic: &'static str, first_key: u64, age_days: i64, has_tombstones: bool) -> Write {
+    pub fn new(id: u64, at: TopicPartition, first_key: u64, age_days: i64, has_tombstones: bool) -> Write {
         let content = |index: u64| Content {
             key: (first_key + index % 6).to_string(),
             value: (!has_tombstones || index % 10 != 7).then(|| format!("{id}-{index:.<50}")),
         };
-        Write { topic, age_days, contents: (0..30).map(content).collect() }
+        Write { at, age_days, contents: (0..30).map(content).collect() }
     }
 
     fn records(&self) -> Vec<ProducerRecord> {
         let now_ms = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970").as_millis() as i64;
         let record = |content: &Content| ProducerRecord {
-            topic: self.topic.into(),
-            partition: Some(0),
+            topic: self.at.topic.clone(),
+            partition: Some(self.at.partition),
             timestamp_ms: Some(now_ms - self.age_days * DAY_MS),
             key: Some(content.key.clone().into()),
             value: content.value.clone().map(Into::into),
