@@ -36,7 +36,7 @@ fn campaign() {
     let workloads: Vec<(&str, &str)> = WORKLOADS.iter().map(|name| (*name, *name)).collect();
     let workloads: Vec<&'static str> = chosen("RAFTSMAN_CHAOS_WORKLOAD", &workloads);
     let cells = faults.iter().flat_map(|fault| workloads.iter().map(|workload| (*fault, *workload)));
-    let is_possible = |(fault, workload): &(Fault, &str)| *fault != Fault::Upgrade || suits_released_programs(workload);
+    let is_possible = |(fault, workload): &(Fault, &str)| !fault.is_upgrade() || suits_released_programs(workload);
     let cells: Vec<(Fault, &'static str)> = cells.filter(is_possible).collect();
     let runs = number("RAFTSMAN_CHAOS_RUNS", cells.len() as u64);
     let first_seed = number("RAFTSMAN_CHAOS_SEED", 1);

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use raftsman_testkit::{ClusterOptions, Need, RELEASE_WITHOUT_JOURNAL, released_binary};
+use raftsman_testkit::{ClusterOptions, Need, RELEASE_WITHOUT_JOURNAL, RELEASES, released_binary};
 
 /// The nodes that a fault affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,8 +70,8 @@ pub enum Fault {
     Clock(i64, Target),
     /// Each node in turn is stopped and started again.
     RollingRestart,
-    /// Each node in turn is stopped and changed from the released program to the tested one.
-    Upgrade,
+    /// Each node in turn is stopped and changed from this release to the tested program.
+    Upgrade(&'static str),
     /// A node's disk has a fault for a while.
     Disk(Disk, Target),
     /// Partitions move between four brokers, one of which is killed meanwhile.
@@ -79,6 +79,7 @@ pub enum Fault {
 }
 
 const HOUR: i64 = 3_600;
+const LATEST_RELEASE: &str = RELEASES[RELEASES.len() - 1];
 
 /// All faults with their names.
 pub const FAULTS: &[(&str, Fault)] = &[
@@ -108,7 +109,8 @@ pub const FAULTS: &[(&str, Fault)] = &[
     ("clock-controller-ahead", Fault::Clock(HOUR, Target::Controller)),
     ("clock-controller-back", Fault::Clock(-HOUR, Target::Controller)),
     ("rolling-restart", Fault::RollingRestart),
-    ("upgrade", Fault::Upgrade),
+    ("upgrade", Fault::Upgrade(LATEST_RELEASE)),
+    ("upgrade-without-journal", Fault::Upgrade(RELEASE_WITHOUT_JOURNAL)),
     ("slow-disk", Fault::Disk(Disk::Slow, Target::Leader)),
     ("stalled-flush", Fault::Disk(Disk::StalledFlush, Target::Leader)),
     ("stalled-flush-coordinator", Fault::Disk(Disk::StalledFlush, Target::Coordinator)),
@@ -128,6 +130,10 @@ impl Fault {
         FAULTS.iter().find(|(_, fault)| *fault == self).map_or("unnamed", |(name, _)| name)
     }
 
+    pub fn is_upgrade(self) -> bool {
+        matches!(self, Fault::Upgrade(_))
+    }
+
     /// The options of a cluster in which the fault is possible.
     pub fn cluster(self) -> ClusterOptions {
         ClusterOptions {
@@ -136,7 +142,7 @@ impl Fault {
             open_files: (self == Fault::OpenFiles).then_some(256),
             has_clocks: matches!(self, Fault::Clock(..)),
             has_faulty_disks: matches!(self, Fault::Disk(..)),
-            program: (self == Fault::Upgrade).then(released),
+            program: if let Fault::Upgrade(release) = self { Some(released(release)) } else { None },
             ..ClusterOptions::default()
         }
     }
@@ -144,7 +150,7 @@ impl Fault {
     /// How often the fault occurs in one run.
     pub fn strikes(self) -> usize {
         // A cluster can be upgraded only once.
-        if self == Fault::Upgrade { 1 } else { 2 }
+        if self.is_upgrade() { 1 } else { 2 }
     }
 
     /// Installs or builds what the fault needs.
@@ -155,9 +161,9 @@ impl Fault {
         match self {
             Fault::Cut(..) => Need::Root.provide(),
             Fault::Clock(..) => Need::Faketime.provide(),
-            Fault::Upgrade => {
+            Fault::Upgrade(release) => {
                 Need::History.provide()?;
-                released();
+                released(release);
                 Ok(())
             }
             _ => Ok(()),
@@ -165,8 +171,8 @@ impl Fault {
     }
 }
 
-/// The program from which clusters are upgraded. `RAFTSMAN_RELEASE` selects another release.
-fn released() -> PathBuf {
-    let release = std::env::var("RAFTSMAN_RELEASE").unwrap_or_else(|_| RELEASE_WITHOUT_JOURNAL.to_owned());
-    released_binary(&release).expect("the release can be built")
+/// The program from which clusters are upgraded. `RAFTSMAN_RELEASE` replaces the latest release.
+fn released(release: &str) -> PathBuf {
+    let chosen = std::env::var("RAFTSMAN_RELEASE").ok().filter(|_| release == LATEST_RELEASE);
+    released_binary(chosen.as_deref().unwrap_or(release)).expect("the release can be built")
 }

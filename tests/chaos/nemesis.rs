@@ -65,7 +65,7 @@ impl Nemesis<'_> {
             Fault::OpenFiles => self.connect_often(),
             Fault::Clock(seconds, target) => self.shift_clock(seconds, target),
             Fault::RollingRestart => self.restart_in_turn(),
-            Fault::Upgrade => self.upgrade_in_turn(),
+            Fault::Upgrade(_) => self.upgrade_in_turn(),
             Fault::Disk(fault, target) => self.disk_fault(fault, target),
             Fault::Move => self.move_partitions(),
         }

@@ -77,7 +77,7 @@ impl Run {
             return cluster.access();
         };
         // Releases have no other protection.
-        let protection = if self.fault == Fault::Upgrade { Protection::Plain } else { protection };
+        let protection = if self.fault.is_upgrade() { Protection::Plain } else { protection };
         let certificates = cluster.close(protection);
         cluster.start_nodes();
         if protection != Protection::Plain {
@@ -131,7 +131,7 @@ impl Run {
         workload: &dyn Workload,
         story: &mut Vec<String>,
     ) -> Result<Vec<Duration>, String> {
-        if !(self.fault == Fault::Upgrade && workload.needs_transactions()) {
+        if !(self.fault.is_upgrade() && workload.needs_transactions()) {
             workload.waits().wait_for_every_lane(PATIENCE)?;
         }
         let mut waits = Vec::new();

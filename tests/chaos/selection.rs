@@ -110,3 +110,9 @@ fn an_upgrade_from_the_released_version_under_a_group() {
 fn an_upgrade_from_the_released_version_under_librdkafka() {
     one("upgrade", "rdkafka", 1);
 }
+
+#[test]
+#[ignore = "long: compiles a release from the history"]
+fn an_upgrade_from_the_release_without_a_journal_under_a_group() {
+    one("upgrade-without-journal", "group", 1);
+}

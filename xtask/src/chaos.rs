@@ -15,7 +15,7 @@ pub struct Arguments {
     /// The seed of the first run
     #[arg(long)]
     seed: Option<u64>,
-    /// The release from which the fault `upgrade` starts; by default 30cb773
+    /// The release from which the fault `upgrade` starts; by default the latest
     #[arg(long, value_name = "COMMIT")]
     release: Option<String>,
     /// Close the clusters in this way. The fault `upgrade` then uses `plain`, which releases have

@@ -10,8 +10,7 @@ use crate::{Need, cargo, execute, repository, target};
 /// The commits that count as released, the oldest first.
 pub const RELEASES: [&str; 4] = ["d5a8b3b", "30cb773", "e4909e7", "f4f9553"];
 
-/// The last release without the journal. Rolling upgrades also start from it by default, so that
-/// CI builds only one release.
+/// The last release without the journal.
 pub const RELEASE_WITHOUT_JOURNAL: &str = "30cb773";
 
 /// The path of a release's `raftsman` program. It is built on first use, in the target directory

@@ -1,11 +1,11 @@
-use raftsman_client::{Client, ClientError, FeatureUpdate, FeatureUpgrade, NewTopic};
+use raftsman_client::{Client, ClientError, FeatureDescription, FeatureUpdate, FeatureUpgrade, NewTopic};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use raftsman_types::ErrorCode;
 
-use raftsman_testkit::try_wait_until_some;
+use raftsman_testkit::{try_wait_until, try_wait_until_some};
 
 use super::{Nemesis, PATIENCE};
 use crate::chaos::workload::impatient;
@@ -13,15 +13,25 @@ use crate::chaos::workload::impatient;
 const TOPIC_RESOURCE: i8 = 2;
 /// The feature that enables records which released versions cannot replay.
 const RECORDS: &str = "raftsman.metadata.version";
-const LEVEL: i16 = 2;
+/// Parts of the log lines with which a node is taken for stale, or deletion is suspended.
+const FALSE_ALARMS: [&str; 6] = [
+    "log directory is stale",
+    "stale log directory",
+    "of this controller is outdated",
+    "the quorum has replaced this controller",
+    "has a different history",
+    "deletion is suspended:",
+];
 const RETENTION: [&str; 2] = ["retention.ms", "7654321"];
 
 impl Nemesis<'_> {
     /// Restarts each node in turn with the tested program. After each restart, every node must be
     /// able to forward admin requests to the active controller, whichever versions both have.
-    /// New records can be enabled only after the last restart.
+    /// New records can be enabled only after the last restart. The nodes then restart once more, with
+    /// the highest feature level, and none may ever have been taken for stale.
     pub(super) fn upgrade_in_turn(&mut self) -> Result<String, String> {
         let ids: Vec<i32> = self.cluster.nodes.iter().map(|node| node.id).collect();
+        let released = self.records_feature(&self.cluster.bootstrap_servers(), "its features", |_| true)?;
         for id in &ids {
             let node = self.cluster.node(*id);
             node.stop(PATIENCE);
@@ -32,20 +42,32 @@ impl Nemesis<'_> {
                 self.cluster.nodes.iter().map(|node| (node.id, node.client_address.to_string())).collect();
             let upgraded = self.cluster.node(*id).client_address.to_string();
             let is_last = ids.last() == Some(id);
-            self.finalize(&upgraded, is_last)?;
+            let highest = self.records_feature(&upgraded, "its features", |_| true)?.supported_max;
+            if highest > released.supported_max {
+                self.finalize(&upgraded, highest, is_last)?;
+            }
+            let level = if is_last { highest } else { released.finalized };
             for (asked, address) in servers {
                 self.administer(&address, &format!("upgraded-{id}-asked-{asked}"))?;
-                self.wait_for_level(&address, if is_last { LEVEL } else { 0 })?;
+                self.records_feature(&address, &format!("{RECORDS}={level}"), |feature| feature.finalized == level)?;
             }
         }
-        Ok(format!("upgraded {ids:?}"))
+        self.restart_in_turn()?;
+        let tools = self.cluster.tools();
+        let healthy = try_wait_until("a healthy cluster", PATIENCE, || tools.run("health", &[]).is_ok());
+        for node in &self.cluster.nodes {
+            if let Some(line) = FALSE_ALARMS.iter().find_map(|alarm| node.lines_with(&[alarm]).pop()) {
+                return Err(format!("node {} has raised a false alarm: {line}", node.id));
+            }
+        }
+        healthy.map(|()| format!("upgraded and restarted {ids:?}"))
     }
 
     /// Asks an upgraded node to finalize the level of new records, and checks whether that is
     /// allowed.
-    fn finalize(&self, server: &str, is_allowed: bool) -> Result<(), String> {
+    fn finalize(&self, server: &str, level: i16, is_allowed: bool) -> Result<(), String> {
         let client = self.cluster.access().at(server).client(impatient()).map_err(|error| error.to_string())?;
-        let update = [FeatureUpdate { name: RECORDS.to_owned(), level: LEVEL, upgrade: FeatureUpgrade::Upgrade }];
+        let update = [FeatureUpdate { name: RECORDS.to_owned(), level, upgrade: FeatureUpgrade::Upgrade }];
         let what = format!("{server} to finalize {RECORDS}");
         if is_allowed {
             return self.persist(&what, None, async || client.update_features(&update, false).await);
@@ -62,11 +84,17 @@ impl Nemesis<'_> {
         }
     }
 
-    fn wait_for_level(&self, server: &str, level: i16) -> Result<(), String> {
+    /// Waits until a node describes the feature of new records as expected. Early releases lack it, which is level 0.
+    fn records_feature(
+        &self,
+        server: &str,
+        what: &str,
+        is_expected: impl Fn(&FeatureDescription) -> bool,
+    ) -> Result<FeatureDescription, String> {
         let client = self.cluster.access().at(server).client(impatient()).map_err(|error| error.to_string())?;
-        try_wait_until_some(&format!("{server} to show {RECORDS}={level}"), PATIENCE, || {
+        try_wait_until_some(&format!("{server} to show {what}"), PATIENCE, || {
             let described = self.runtime.block_on(client.describe_features()).ok()?;
-            (described.features.get(RECORDS).map_or(0, |feature| feature.finalized) == level).then_some(())
+            Some(described.features.get(RECORDS).copied().unwrap_or_default()).filter(&is_expected)
         })
     }
 
