@@ -98,6 +98,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Link {{ $labels.link }} copies {{ $labels.topic }} more slowly than the source receives records"
+      - alert: RaftsmanDeletionSuspended
+        expr: max by (cause) (raftsman_deletion_suspended) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Retention and compaction are suspended ({{ $labels.cause }}), so disks fill up: raftsman health says what to do"
       - alert: RaftsmanBackupOld
         expr: raftsman_backup_age_seconds > 2 * raftsman_backup_interval_seconds
         for: 5m

@@ -11,6 +11,7 @@ mod broker;
 pub mod cluster;
 pub mod config;
 pub mod coordinator;
+pub mod deletion;
 pub mod lag;
 pub mod metrics;
 pub mod peers;
@@ -22,3 +23,4 @@ pub mod telemetry;
 
 pub use broker::{BoundListener, Broker, BrokerHandle, Health, StartError, metadata_is_current};
 pub use config::BrokerConfig;
+pub use deletion::suspend_deletion;

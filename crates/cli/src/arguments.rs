@@ -7,7 +7,7 @@ use clap::{Args, Parser, Subcommand};
 #[command(name = "raftsman", version = raftsman_types::version::with_commit(), propagate_version = true)]
 pub struct Arguments {
     /// Log level: error, warn, info, debug, or a filter in RUST_LOG syntax. Overrides RUST_LOG.
-    #[arg(long, global = true, value_name = "LEVEL", value_parser = raftsman_server::logging::parse_level)]
+    #[arg(long, global = true, value_name = "LEVEL")]
     pub log_level: Option<String>,
     /// What to do.
     #[command(subcommand)]
@@ -35,8 +35,13 @@ pub enum Command {
     Link(crate::link::Arguments),
     /// List deleted topics, or undelete one.
     Topics(crate::deleted_topics::Arguments),
+    /// Re-form the controller quorum from one surviving controller.
+    #[command(subcommand)]
+    Quorum(crate::quorum::QuorumCommand),
     /// Restore a cluster or topic from backups in object storage.
     Restore(crate::restore::RestoreArguments),
+    /// Confirm that retention and compaction may continue, after the cluster has suspended them.
+    ResumeDeletion(crate::resume_deletion::Arguments),
     /// Check, compare, register, list and show schemas in Avro, Protobuf or JSON Schema.
     Schemas(crate::schemas::SchemasArguments),
     /// Entry points for the Helm chart's pods.

@@ -14,7 +14,9 @@ mod kubernetes;
 mod link;
 mod manual;
 mod platform;
+mod quorum;
 mod restore;
+mod resume_deletion;
 mod schemas;
 mod secure;
 mod server;
@@ -72,7 +74,9 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Health(command) => health::run(&command),
         Command::Balance(command) => balance::run(&command),
         Command::Topics(command) => deleted_topics::run(&command),
+        Command::Quorum(command) => quorum::run(&command),
         Command::Restore(command) => restore::run(&command),
+        Command::ResumeDeletion(command) => resume_deletion::run(&command),
         Command::Schemas(command) => Ok(schemas::run(&command)),
         Command::Kubernetes(command) => kubernetes::run(&command, log_level),
         Command::Tool(tool) => tool.run(),

@@ -140,6 +140,7 @@ api_keys! {
     AlterLink = 32000, 0;
     DescribeLinks = 32001, 0;
     CommitLinkOffsets = 32002, 0;
+    ResumeDeletion = 32003, 0;
 }
 
 impl ApiKey {

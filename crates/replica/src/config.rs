@@ -7,6 +7,8 @@ use raftsman_net::Security;
 use raftsman_tiering::Bucket;
 use raftsman_types::BrokerId;
 
+use crate::contact::deletion_guard::DeletionGuard;
+
 /// Settings of a broker's replicas.
 #[derive(Debug, Clone)]
 pub struct ReplicaConfig {
@@ -75,12 +77,16 @@ pub struct ReplicaConfig {
     pub journal_bytes: u64,
     /// `None` without `remote.log.storage.system.enable`.
     pub remote: Option<RemoteConfig>,
+    /// `None` never suspends deletion.
+    pub deletion_guard: Option<Arc<dyn DeletionGuard>>,
 }
 
 /// Settings of tiered storage and backups. Values that are altered at run time come first.
 #[derive(Debug, Clone)]
 pub struct RemoteConfig {
     pub bucket: Arc<dyn Bucket>,
+    /// Random in each process, so that a copy of this broker never writes to the same key.
+    pub writer_id: u32,
     /// How often leaders look for records to copy or to expire (`remote.log.manager.task.interval.ms`).
     pub task_interval: Duration,
     /// How often the records of all topics are copied (`backup.interval.ms`).
@@ -104,6 +110,7 @@ impl RemoteConfig {
     pub fn new(bucket: Arc<dyn Bucket>) -> RemoteConfig {
         RemoteConfig {
             bucket,
+            writer_id: 0,
             task_interval: Duration::from_secs(30),
             backup_interval: None,
             delete_delay: Duration::from_secs(3600),
@@ -145,6 +152,7 @@ impl ReplicaConfig {
             deferred_bytes: 64 << 20,
             journal_bytes: 64 << 20,
             remote: None,
+            deletion_guard: None,
         }
     }
 }

@@ -124,10 +124,7 @@ impl Incident {
             ),
             Incident::Deleted(reason) => format!("deleted the replicas of {partitions}: {reason}"),
             Incident::SetAside(reason) => format!("the replicas of {partitions} are renamed and kept: {reason}"),
-            Incident::Retained => format!(
-                "the metadata assigns {partitions} to other brokers, but is outdated: the replicas stay until \
-                 deletion is resumed. To use them, reassign the partitions to this broker"
-            ),
+            Incident::Retained => format!("the outdated metadata assigns {partitions} to other brokers: {RETAINED}"),
             Incident::InvalidSetting(error) => {
                 format!("records of {partitions} may not expire until this is corrected with kafka-configs: {error}")
             }
@@ -148,6 +145,8 @@ pub(crate) const REPLICA_MISSING: &str = "this broker's replicas, or their log d
      broker; an unclean leader election discards their records";
 pub(crate) const REPLICA_UNCONFIRMED: &str = "no replica is known to be complete, but this broker has records; \
     kafka-leader-election --election-type unclean elects the first running replica that exists";
+const RETAINED: &str =
+    "the replicas stay until deletion is resumed; to use them, reassign the partitions to this broker";
 const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is rejected";
 /// The cause of [`Incident::LeftIsr`] that needs no warning.
 pub(crate) const STOPS: &str = "it is stopping";

@@ -64,6 +64,7 @@ pub use bookkeeping::absent::MissingReplicas;
 pub use clock::{Clock, SystemClock};
 pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig};
 pub use consumer_lag::ConsumerLag;
+pub use contact::deletion_guard::DeletionGuard;
 pub use contact::heartbeats::HeartbeatAnswer;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 pub use description::{DirectoryDescription, DirectoryState};

@@ -32,6 +32,7 @@ pub const METHODS: &[(&str, Operation)] = &[
     ("/raftsman.controller.v1.Controller/Forward", ClusterAction),
     ("/raftsman.controller.v1.Controller/Administer", ClusterAction),
     ("/raftsman.controller.v1.Controller/DescribeQuorum", ClusterAction),
+    ("/raftsman.controller.v1.Controller/CheckDeletion", ClusterAction),
     ("/raftsman.raft.v1.Raft/AppendEntries", ClusterAction),
     ("/raftsman.raft.v1.Raft/Vote", ClusterAction),
     ("/raftsman.raft.v1.Raft/InstallSnapshot", ClusterAction),

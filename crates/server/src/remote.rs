@@ -60,6 +60,7 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
         copy_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND)?,
         fetch_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND)?,
         bucket: Arc::new(bucket),
+        writer_id: rand::random(),
     }))
 }
 

@@ -9,7 +9,7 @@
 //! [`Leader`], so a simulation decides when each step ends and whether it fails.
 //!
 //! Reading order: `manifest` and `piece` (the formats), `reading`, `policy`, `copier`; for
-//! backups also `snapshots` and `stored_log`.
+//! backups also `snapshots` and `stored_log`. `writers` detects a copy of the cluster.
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
@@ -25,6 +25,7 @@ pub mod sim;
 mod snapshots;
 mod stored_log;
 mod transactions;
+mod writers;
 
 pub use bucket::{Bucket, BucketError, BucketFuture, Folder};
 pub use copier::{Batches, Copier, CopyError, Leader, LocalLog, Progress, is_incomplete};
@@ -35,3 +36,4 @@ pub use policy::{CopyLag, Policy, Retention, Span};
 pub use reading::{FoundRecord, Reader, RemoteBatches, RemoteReadError};
 pub use snapshots::{ListedBackups, SnapshotName};
 pub use stored_log::{Destination, PieceContent, StoredLog};
+pub use writers::{WriterMarker, WriterOrigin};

@@ -17,6 +17,8 @@ pub struct Policy {
     pub backup_interval: Option<Duration>,
     /// `remote.delete.delay.ms`.
     pub delete_delay: Duration,
+    /// Whether the deletion of objects is suspended.
+    pub keeps_objects: bool,
 }
 
 /// `None` is no limit.
@@ -58,6 +60,14 @@ impl Retention {
     pub(crate) fn is_due(&self, span: &Span, total: u64, now: WallTime) -> bool {
         self.ms.is_some_and(|ms| now.0.saturating_sub(span.newest_ms) > ms)
             || self.bytes.is_some_and(|bytes| !span.is_active && total.saturating_sub(span.bytes) >= bytes)
+    }
+
+    /// The setting because of which a span that is due has to go.
+    pub(crate) fn reason(&self, span: &Span, now: WallTime) -> String {
+        match self.ms.filter(|ms| now.0.saturating_sub(span.newest_ms) > *ms) {
+            Some(ms) => format!("retention.ms={ms}"),
+            None => format!("retention.bytes={}", self.bytes.unwrap_or_default()),
+        }
     }
 
     /// Where a log of these spans starts after retention, if any has to go.

@@ -16,9 +16,12 @@
 mod changes;
 mod growth;
 mod health;
+mod reform;
 mod repairs;
 mod restarts;
 mod signals;
+mod stale_voters;
+mod suspended_deletion;
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -30,12 +33,15 @@ use raftsman_testkit::{
 
 const TOPIC: &str = "orders";
 
-/// Runs the commands of Kafka's tools that a section of a page in `docs/` shows.
+/// Runs the commands of Kafka's tools, and `resume-deletion`, that a section of a page in `docs/` shows.
 fn run_commands_of(page: &str, section: &str, cluster: &ProcessCluster) {
     let page = std::fs::read_to_string(repository().join("docs").join(page)).expect("the page can be read");
     let text = page.split("\n## ").find(|text| text.starts_with(section)).expect("the page has the section");
     let code = text.split("```").skip(1).step_by(2).collect::<String>().replace("\\\n", " ");
-    let commands: Vec<&str> = code.lines().filter(|line| line.starts_with("raftsman kafka-")).collect();
+    let commands: Vec<&str> = code
+        .lines()
+        .filter(|line| ["raftsman kafka-", "raftsman resume-"].iter().any(|it| line.starts_with(it)))
+        .collect();
     assert!(!commands.is_empty(), "{section} shows no command");
     let plan = cluster.nodes[0].directory().join("moves.json").display().to_string();
     for command in commands {

@@ -7,10 +7,10 @@ use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
 
 use super::{TOPIC, configure_topic, create_topic, produce, run, stop, values, wait_for_output};
 
-const BACKUP: [&str; 2] = ["__cluster_metadata-0", "meta.properties"];
+pub(super) const BACKUP: [&str; 2] = ["__cluster_metadata-0", "meta.properties"];
 
 /// Replaces a file or folder in `to` by that of the same name in `from`.
-fn copy(name: &str, from: &Path, to: &Path) {
+pub(super) fn copy(name: &str, from: &Path, to: &Path) {
     std::fs::create_dir_all(to).expect("a folder can be made");
     if to.join(name).is_dir() {
         std::fs::remove_dir_all(to.join(name)).expect("a folder can be removed");
@@ -18,7 +18,7 @@ fn copy(name: &str, from: &Path, to: &Path) {
     assert!(Command::new("cp").arg("-a").arg(from.join(name)).arg(to).status().expect("cp runs").success());
 }
 
-fn restart_all(cluster: &mut ProcessCluster, while_stopped: impl FnOnce()) {
+pub(super) fn restart_all(cluster: &mut ProcessCluster, while_stopped: impl FnOnce()) {
     for id in (1..=cluster.nodes.len() as i32).rev() {
         stop(cluster, id);
     }
@@ -96,14 +96,14 @@ fn no_record_is_lost_if_a_lagging_broker_starts_after_the_restored_cluster_has_l
 
 #[test]
 #[ignore = "long: three nodes are restarted"]
-fn a_restored_cluster_warns_if_a_lagging_broker_leads_and_records_are_dropped() {
+fn a_lagging_broker_does_not_lead_a_restored_cluster_if_all_brokers_start() {
     let mut cluster = restored_with_a_lagging_broker();
     cluster.node(1).start();
     cluster.node(2).start();
     cluster.tools().wait_for_partitions("broker 2 to register", TOPIC, |partition| partition.leader.is_none());
     cluster.node(3).start();
     cluster.tools().wait_until_in_sync(TOPIC, 2);
-    cluster.node(2).wait_for_line(&["WARN", "dropped committed records", "orders-0 from offset 2 to 1"]);
+    assert_eq!(values(&cluster), ["a", "b"]);
 }
 
 #[test]

@@ -11,6 +11,7 @@ use super::produce_queue::ProduceHistory;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService};
+use crate::deletion::Deletion;
 use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ClientQuotas};
 use crate::schemas::SchemaService;
@@ -61,6 +62,7 @@ pub struct BrokerState {
     pub controller: ControllerClient,
     pub producer_ids: Arc<ProducerIds>,
     pub replicas: ReplicaManager,
+    pub deletion: Deletion,
     pub fetch_sessions: FetchSessions,
     /// The metrics that clients report.
     pub client_metrics: ClientMetrics,

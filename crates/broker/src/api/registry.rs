@@ -197,6 +197,7 @@ pub static APIS: &[Api] = admin::with_forwarded![
     api!(reading ApiKey::DescribeLinks, 0..=0, links::describe::handle,
         asks [ClusterAction Cluster, Describe Cluster, Describe Topic]),
     api!(ApiKey::CommitLinkOffsets, 0..=0, links::commit_offsets::handle, needs ClusterAction Cluster),
+    api!(ApiKey::ResumeDeletion, 0..=0, cluster::resume_deletion::handle, asks [Describe Cluster, Alter Cluster]),
 ];
 
 impl Node for BrokerState {

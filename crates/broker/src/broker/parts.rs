@@ -33,6 +33,9 @@ impl Parts {
         if self.publisher.join().is_err() {
             tracing::error!("the metadata publisher thread panicked");
         }
+        if let Err(error) = crate::deletion::store(&self.state) {
+            tracing::warn!("cannot store the metadata position: {error}");
+        }
         self.state.share_states.shutdown();
         self.state.transactions.shutdown();
         self.state.coordinator.shutdown();

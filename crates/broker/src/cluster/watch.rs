@@ -133,6 +133,7 @@ impl MetadataWatch {
             cluster_id: self.broker_status.cluster_id().as_deref().unwrap_or_default().to_owned(),
             broker_id: self.broker_status.node_id.0,
             from_version: self.image.version,
+            position: self.image.position().map(Into::into),
         };
         let mut rpc = Rpc::new(channel).max_decoding_message_size(MAX_UPDATE_BYTES);
         match tokio::time::timeout(OPEN_TIMEOUT, rpc.watch_metadata(request)).await {

@@ -7,8 +7,8 @@ use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 use tokio::time::Instant;
 
 use raftsman_replica::{
-    Acks, AppendError, AppendOrigin, Appended, DeleteRecordsError, FetchError, FetchRead, Fetched, Isolation,
-    PartitionState, ReplicaManager, TransactionMarker,
+    Acks, AppendError, AppendOrigin, Appended, DeleteRecordsError, DeletionGuard, FetchError, FetchRead, Fetched,
+    Isolation, PartitionState, ReplicaManager, TransactionMarker,
 };
 
 /// What coordinators need of the replicas on this broker. Tests have their own.
@@ -54,6 +54,11 @@ pub(crate) trait CoordinatorLog: Send + Sync + 'static {
     /// to wait for.
     fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<BoxFuture<'static, ()>> {
         let _ = at;
+        None
+    }
+
+    /// What suspends the expiry of offsets and transactional IDs.
+    fn deletion_guard(&self) -> Option<&dyn DeletionGuard> {
         None
     }
 
@@ -116,6 +121,10 @@ impl CoordinatorLog for ReplicaManager {
 
     fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<BoxFuture<'static, ()>> {
         ReplicaManager::proof_of_leadership(self, at).map(|proof| proof.over().boxed())
+    }
+
+    fn deletion_guard(&self) -> Option<&dyn DeletionGuard> {
+        ReplicaManager::deletion_guard(self)
     }
 
     fn is_serving(&self, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> bool {

@@ -257,7 +257,12 @@ impl<M: Machine> Runtime<M> {
     }
 
     pub fn now(&self) -> Now {
-        Now { monotonic: self.clock.monotonic(), wall: self.clock.wall() }
+        let (guard, wall) = (self.log.deletion_guard(), self.clock.wall());
+        Now {
+            monotonic: self.clock.monotonic(),
+            wall: guard.map_or(wall, |guard| guard.trusted_time(wall)),
+            is_expiry_suspended: guard.is_some_and(|guard| !guard.may_delete()),
+        }
     }
 
     pub fn image(&self) -> Arc<MetadataImage> {

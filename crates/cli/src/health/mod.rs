@@ -1,8 +1,9 @@
 //! `raftsman health`: checks cluster health.
 //!
-//! `directories`, `leaders`, `links`, `nodes` and `quorum` each run one check, and `report` evaluates the results.
+//! `report` evaluates the results, and each other module runs one check.
 //! Scripts parse the output: lines keep their form, and new ones avoid the words of the old ones.
 
+mod deletion;
 mod directories;
 mod leaders;
 mod links;
@@ -41,6 +42,10 @@ pub struct HealthArguments {
     /// other nodes. Does not wait for a starting server. Suitable for a container health check.
     #[arg(long)]
     pub server_only: bool,
+    /// Also fail if missing permissions hide a part of the cluster, or if brokers advertise the
+    /// same loopback address on any listener.
+    #[arg(long, conflicts_with = "server_only")]
+    pub strict: bool,
 }
 
 /// Prints nodes, quorum and partitions that miss something. Ends with 0 only if nothing is amiss.
@@ -124,7 +129,9 @@ async fn check_cluster(
         let quorum = quorum::ask(server, deadline).await;
         (nodes::ask(client, &view.cluster, arguments.servers().collect(), &quorum).await, quorum)
     };
-    let (links, directories, leaders, (nodes, quorum), min_in_sync) = tokio::join!(
+    let flags = arguments.connection_flags();
+    let (deletion, links, directories, leaders, (nodes, quorum), min_in_sync) = tokio::join!(
+        deletion::ask(server, deadline, &flags),
         links::ask(server, deadline),
         directories::ask(client, &view.cluster, &view.topics, deadline),
         leaders::ask(client, &view.topics, deadline),
@@ -149,13 +156,16 @@ async fn check_cluster(
         }
     }
     Ok(Report {
+        // A quorum that does not work explains why the state is unknown.
+        deletion: deletion.unwrap_or_else(|unknown| Vec::from_iter(quorum.is_well().then_some(unknown))),
         directories,
         leaders,
         links,
         nodes,
+        is_strict: arguments.strict,
         quorum: Some(quorum),
         spare_replicas: min_in_sync.and_then(|least| leaders::least_spare(&view.topics, &least)),
-        warning: report::internal_topics_warning(&view.cluster, &view.topics, &arguments.connection_flags()),
+        warning: report::internal_topics_warning(&view.cluster, &view.topics, &flags),
         ..Report::of(&view.cluster, &view.topics)
     })
 }

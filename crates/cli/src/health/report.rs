@@ -6,6 +6,7 @@ use raftsman_types::listed;
 use super::directories::Directories;
 use super::leaders::Leaders;
 use super::links::Links;
+use super::nodes::Nodes;
 use super::quorum::Quorum;
 
 /// What there is to say about a cluster.
@@ -19,8 +20,11 @@ pub struct Report {
     pub directories: Directories,
     pub leaders: Leaders,
     pub links: Links,
-    /// A line for each address that does not lead to the expected broker or cluster.
-    pub nodes: Vec<String>,
+    pub nodes: Nodes,
+    /// Whether missing permissions and shared loopback addresses fail the check.
+    pub is_strict: bool,
+    /// The lines about suspended deletion.
+    pub deletion: Vec<String>,
     /// Advice that does not fail the check.
     pub warning: Option<String>,
     /// `None` if it was not asked for.
@@ -42,7 +46,9 @@ impl Report {
             directories: Directories::default(),
             leaders: Leaders::default(),
             links: Links::default(),
-            nodes: Vec::new(),
+            nodes: Nodes::default(),
+            is_strict: false,
+            deletion: Vec::new(),
             warning: None,
             quorum: None,
             spare_replicas: None,
@@ -51,14 +57,29 @@ impl Report {
     }
 
     pub fn is_well(&self) -> bool {
-        let Directories { failed, full, denied_topics } = &self.directories;
-        let amiss = [&self.leaderless, &self.under_replicated, failed, full, denied_topics, &self.nodes];
+        let Directories { failed, full, .. } = &self.directories;
+        let amiss = [&self.leaderless, &self.under_replicated, failed, full, &self.nodes.problems];
         self.has_controller
+            && (!self.is_strict || (self.denied().is_empty() && self.nodes.shared_loopback.is_empty()))
             && amiss.iter().all(|list| list.is_empty())
             && self.fenced.is_empty()
+            && self.deletion.is_empty()
             && self.links.errors.is_empty()
             && self.leaders.unserved.is_empty()
             && self.quorum.as_ref().is_none_or(Quorum::is_well)
+    }
+
+    /// A line for each part of the cluster that the user may not describe.
+    fn denied(&self) -> Vec<String> {
+        let topics = &self.directories.denied_topics;
+        let topics = (!topics.is_empty()).then(|| format!("these topics: {}", listed(topics, 10)));
+        let is_denied = matches!(self.quorum, Some(Quorum::Denied(_)));
+        let cluster = is_denied.then(|| "the cluster, except with --server-only".to_owned());
+        topics
+            .into_iter()
+            .chain(cluster)
+            .map(|it| format!("Permission denied: the check needs Describe on {it}"))
+            .collect()
     }
 
     /// How many more nodes may fail, whichever they are, without an outage.
@@ -91,22 +112,21 @@ impl Report {
             ("Full directories", &self.directories.full),
             ("Under-replicated", &self.under_replicated),
             ("Without leader", &self.leaderless),
-            ("Permission denied: the check needs Describe on these topics", &self.directories.denied_topics),
         ] {
             if !named.is_empty() {
                 lines.push(format!("{what}: {}", listed(named, 10)));
             }
         }
-        if matches!(self.quorum, Some(Quorum::Denied(_))) {
-            lines.push(
-                "Permission denied: the check needs Describe on the cluster, except with --server-only".to_owned(),
-            );
+        match self.is_strict {
+            true => lines.extend(self.denied().into_iter().chain(self.nodes.shared_loopback.iter().cloned())),
+            false => lines.extend(self.denied().iter().map(|line| format!("Warning: {line}"))),
         }
         lines.extend(describe_unserved(&self.leaders.unserved).map(|named| format!("Not served: {named}")));
         if !self.leaders.unreachable.is_empty() {
             lines.push(format!("Not checked, unreachable from here: {}", self.leaders.unreachable.join(", ")));
         }
-        lines.extend(self.nodes.iter().chain(&self.warning).cloned());
+        lines.extend(self.nodes.problems.iter().chain(&self.deletion).chain(&self.warning).cloned());
+        lines.extend(self.nodes.warnings.iter().cloned());
         lines.extend(self.links.summaries.iter().chain(&self.links.errors).cloned());
         if let Some(quorum) = &self.quorum {
             lines.extend([quorum.line(), self.survival(quorum)]);
@@ -211,6 +231,26 @@ pub(super) mod tests {
         let lines = report.lines(&cluster);
         assert!(lines[4].starts_with("Not served: t-0 ("), "{lines:?}");
         assert_eq!(lines[6..], ["Failures it survives: 0\tOf voters: 1\tOf brokers: 0", "NOT OK"]);
+    }
+
+    #[test]
+    fn hidden_parts_and_shared_loopback_addresses_fail_only_a_strict_check() {
+        let cluster = cluster(false, Some(1));
+        let healthy = || Report::of(&cluster, &topics(Some(1), &[1, 2]));
+        let directories = Directories { denied_topics: vec!["secret".to_owned()], ..Directories::default() };
+        let nodes = Nodes { shared_loopback: vec!["share localhost:1".to_owned()], ..Nodes::default() };
+        for (report, text, is_warning) in [
+            (Report { directories, ..healthy() }, "Describe on these topics: secret", true),
+            (Report { quorum: Some(Quorum::Denied(String::new())), ..healthy() }, "Describe on the cluster", true),
+            (Report { nodes, ..healthy() }, "share localhost:1", false),
+        ] {
+            let lines = report.lines(&cluster);
+            let line = lines.iter().find(|line| line.contains(text));
+            assert_eq!(line.map(|line| line.starts_with("Warning: ")), is_warning.then_some(true), "{lines:?}");
+            assert_eq!(lines.last().unwrap(), "OK");
+            let lines = Report { is_strict: true, ..report }.lines(&cluster);
+            assert!(lines.iter().any(|line| line.contains(text)) && lines.last().unwrap() == "NOT OK", "{lines:?}");
+        }
     }
 
     #[test]

@@ -13,8 +13,8 @@ use super::cluster::ask_versions;
 use crate::connection::check;
 use crate::{Client, ClientError, Connection};
 
-/// Brokers that support this level of this feature serve the link APIs.
-const FEATURE: (&str, i16) = ("raftsman.metadata.version", 3);
+/// The highest level of this feature that a broker supports tells which of Raftsman's own APIs it serves.
+const FEATURE: &str = "raftsman.metadata.version";
 
 /// Longer than a broker waits for the source cluster and the controller.
 const ALTER_TIMEOUT: Duration = Duration::from_secs(60);
@@ -61,19 +61,19 @@ impl Client {
         })
     }
 
-    /// A broker closes the connection on an unknown API, so its features are checked first.
     async fn link_connection(&self) -> Result<Arc<Connection>, ClientError> {
+        self.connection_at_level(3, "cluster links").await
+    }
+
+    /// A broker closes the connection on an unknown API, so its features are checked first.
+    pub(super) async fn connection_at_level(&self, level: i16, what: &str) -> Result<Arc<Connection>, ClientError> {
         let connection = self.any_connection().await?;
         let features = ask_versions(&connection).await?.supported_features;
-        if !self.options().at_controllers
-            && features.iter().any(|it| it.name == FEATURE.0 && it.max_version >= FEATURE.1)
-        {
+        if !self.options().at_controllers && features.iter().any(|it| it.name == FEATURE && it.max_version >= level) {
             return Ok(connection);
         }
-        let message = format!(
-            "{} does not support cluster links: use a broker of a current Raftsman release",
-            connection.address()
-        );
+        let message =
+            format!("{} does not support {what}: use a broker of a current Raftsman release", connection.address());
         Err(ClientError::Server { code: ErrorCode::UnsupportedVersion, message })
     }
 }

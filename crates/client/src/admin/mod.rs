@@ -5,6 +5,7 @@ mod acls;
 mod cluster;
 mod configs;
 mod consumer_groups;
+mod deletion;
 mod disks;
 mod elections;
 mod features;

@@ -9,7 +9,7 @@ use super::Actor;
 use super::pipeline::Internal;
 
 /// The times in the metadata are times of day, which can jump. So no exact timer is set.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl<R: Rng> Actor<R> {
     /// When deleted topics are checked next. Never, while there are none.
@@ -20,7 +20,8 @@ impl<R: Rng> Actor<R> {
     pub(super) fn check_deleted_topics(&mut self, now: MonotonicTime) {
         if self.next_deleted_topics_check().is_some_and(|at| now >= at) {
             self.deleted_topics_check = now + CHECK_INTERVAL;
-            if self.applied.deleted_topics.values().any(|deleted| deleted.expires_at <= self.token_clock.wall_time) {
+            let (clock, mut deleted) = (&self.token_clock, self.applied.deleted_topics.values());
+            if !clock.is_expiry_suspended && deleted.any(|deleted| deleted.expires_at <= clock.wall_time) {
                 self.request_internally(Internal::ExpireDeletedTopics);
             }
         }

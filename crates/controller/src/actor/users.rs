@@ -5,11 +5,13 @@ use raftsman_types::{MonotonicTime, WallTime};
 use rand::Rng;
 
 use super::Actor;
+use super::deleted_topics::CHECK_INTERVAL;
 use super::pipeline::Internal;
 
 #[derive(Debug, Default)]
 pub(super) struct TokenClock {
     pub(super) wall_time: WallTime,
+    pub(super) is_expiry_suspended: bool,
     next_check: MonotonicTime,
 }
 
@@ -17,6 +19,11 @@ impl<R: Rng> Actor<R> {
     /// Sets the time of day for the next steps. Delegation tokens and deleted topics expire by it.
     pub fn set_wall_time(&mut self, wall_time: WallTime) {
         self.token_clock.wall_time = wall_time;
+    }
+
+    /// Sets whether delegation tokens and deleted topics are kept beyond their time.
+    pub fn suspend_expiry(&mut self, is_suspended: bool) {
+        self.token_clock.is_expiry_suspended = is_suspended;
     }
 
     /// Adds the first users of other controllers, in case this one forms the cluster. Its own win.
@@ -33,6 +40,9 @@ impl<R: Rng> Actor<R> {
 
     pub(super) fn check_tokens(&mut self, now: MonotonicTime) {
         if self.next_token_check().is_some_and(|at| now >= at) {
+            if self.token_clock.is_expiry_suspended {
+                return self.token_clock.next_check = now + CHECK_INTERVAL;
+            }
             self.token_clock.next_check = now + self.config.settings.tokens.expiry_check_interval;
             self.request_internally(Internal::RemoveExpiredTokens);
         }

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, features};
 use raftsman_settings::node;
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, WallTime};
 
 use super::context::{ClusterSettings, Controllers, Decision, DecisionContext, Draft};
 
 /// The record that a controller writes before it decides anything.
-pub fn activate(controller: BrokerId) -> Vec<MetadataRecord> {
-    vec![MetadataRecord::Activate { controller, epoch: None }]
+pub fn activate(controller: BrokerId, time: Option<WallTime>) -> Vec<MetadataRecord> {
+    vec![MetadataRecord::Activate { controller, epoch: None, time }]
 }
 
 /// The records that form a cluster: its id, its feature levels, its controllers, its first users,

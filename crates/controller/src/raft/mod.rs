@@ -10,11 +10,13 @@ pub(crate) mod hostile;
 mod kv;
 mod membership;
 mod network;
+mod peer_checks;
 mod quorum;
 mod service;
 mod storage;
 mod types;
 
+pub use membership::reform::RunningController;
 pub(crate) use network::peers::{Dial, dial};
 pub use quorum::measures::RaftMeasures;
 pub(crate) use quorum::{Proposal, Quorum, QuorumState};

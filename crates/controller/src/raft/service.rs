@@ -16,8 +16,8 @@ use super::quorum::Quorum;
 use super::quorum::catch_up::CatchUp;
 use super::types::RaftId;
 use super::types::convert::{
-    append_from_pb, append_reply_to_pb, log_id_to_pb, member_from_pb, member_to_pb, node_to_pb, required_vote,
-    snapshot_meta_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
+    acknowledged_from_pb, append_from_pb, append_reply_to_pb, log_id_to_pb, member_from_pb, member_to_pb, node_to_pb,
+    required_vote, snapshot_meta_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
 };
 
 /// Answers the requests of other controllers.
@@ -52,7 +52,7 @@ impl RaftService {
         Ok(envelope.from)
     }
 
-    fn describe(&self) -> Result<pb::Member, Status> {
+    fn describe(&self, committed: Option<pb::Checkpoint>) -> Result<pb::Member, Status> {
         let quorum = &self.quorum;
         let binding = quorum.identity.binding();
         let leader = {
@@ -67,6 +67,8 @@ impl RaftService {
             raft_id: quorum.identity.raft_id(),
             node: Some(node_to_pb(quorum.address_book.own())),
             pristine,
+            log: Some(quorum.log_report(committed).map_err(|e| Status::unavailable(e.to_string()))?),
+            wall_time_ms: Some(raftsman_types::WallTime::from(std::time::SystemTime::now()).0),
             cluster_id: binding.as_ref().map(|b| b.cluster_id.to_string()).unwrap_or_default(),
             promised_to: binding.and_then(|b| b.promised_to),
             leader,
@@ -100,7 +102,16 @@ impl raft_server::Raft for RaftService {
         request: Request<pb::AppendEntriesRequest>,
     ) -> Result<Response<pb::AppendEntriesReply>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
-        let request = append_from_pb(request.into_inner()).map_err(|e| malformed(&e))?;
+        let request = request.into_inner();
+        let (acknowledged, reformed_at_ms) = (acknowledged_from_pb(&request.acknowledged), request.reformed_at_ms);
+        let request = append_from_pb(request).map_err(|e| malformed(&e))?;
+        let log_ids: Vec<_> =
+            request.prev_log_id.into_iter().chain(request.entries.iter().map(|it| it.log_id)).collect();
+        let checked = self.quorum.check_leader(request.vote, &log_ids, acknowledged).await;
+        if let Some(vote) = checked.map_err(Status::unavailable)? {
+            return Ok(Response::new(append_reply_to_pb(&AppendEntriesResponse::HigherVote(vote))));
+        }
+        self.quorum.identity.adopt_reformed_at(reformed_at_ms).map_err(|e| Status::unavailable(e.to_string()))?;
         let target = CatchUp::target_of(&request);
         let reply = self.quorum.raft.append_entries(request).await.map_err(stopped)?;
         if let (Some(index), AppendEntriesResponse::Success) = (target, &reply) {
@@ -112,6 +123,7 @@ impl raft_server::Raft for RaftService {
     async fn vote(&self, request: Request<pb::VoteRequest>) -> Result<Response<pb::VoteReply>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
         let request = vote_request_from_pb(request.get_ref()).map_err(|e| malformed(&e))?;
+        self.quorum.check_candidate(&request).await.map_err(Status::unavailable)?;
         let reply = self.quorum.raft.vote(request).await.map_err(stopped)?;
         Ok(Response::new(vote_reply_to_pb(&reply)))
     }
@@ -130,6 +142,13 @@ impl raft_server::Raft for RaftService {
             data: request.data.into(),
             done: request.done,
         };
+        let checked = self.quorum.check_leader(part.vote, part.meta.last_log_id.as_slice(), []).await;
+        if let Some(vote) = checked.map_err(Status::unavailable)? {
+            return Ok(Response::new(pb::InstallSnapshotReply {
+                vote: Some(vote_to_pb(&vote)),
+                expected_offset: None,
+            }));
+        }
         match self.quorum.raft.install_snapshot(part).await {
             Ok(reply) => Ok(Response::new(pb::InstallSnapshotReply {
                 vote: Some(vote_to_pb(&reply.vote)),
@@ -163,9 +182,13 @@ impl raft_server::Raft for RaftService {
 
     async fn describe_member(
         &self,
-        _request: Request<pb::DescribeMemberRequest>,
+        request: Request<pb::DescribeMemberRequest>,
     ) -> Result<Response<pb::Member>, Status> {
-        Ok(Response::new(self.describe()?))
+        let member = self.describe(request.into_inner().committed)?;
+        if member.log.as_ref().is_some_and(|log| log.comparison() != pb::Comparison::Compatible) {
+            self.quorum.verification.is_due.notify_one();
+        }
+        Ok(Response::new(member))
     }
 
     async fn promise(&self, request: Request<pb::PromiseRequest>) -> Result<Response<pb::PromiseReply>, Status> {
@@ -179,7 +202,7 @@ impl raft_server::Raft for RaftService {
             .promise(&request.cluster_id, candidate)
             .await
             .map_err(|e| Status::unavailable(e.to_string()))?;
-        Ok(Response::new(pb::PromiseReply { promised, member: Some(self.describe()?) }))
+        Ok(Response::new(pb::PromiseReply { promised, member: Some(self.describe(None)?) }))
     }
 
     async fn join(&self, request: Request<pb::JoinRequest>) -> Result<Response<pb::JoinReply>, Status> {

@@ -165,8 +165,7 @@ impl controller_server::Controller for ControllerService {
         let request = request.into_inner();
         self.check_cluster(&request.cluster_id)?;
         let (updates, receiver) = mpsc::channel(watcher::UPDATES_LIMIT);
-        let (feed, stalled) = (self.quorum.feed().clone(), self.quorum.watch_stalls());
-        self.feeders.spawn(boxed(watcher::feed_watcher(feed, request.from_version, stalled, updates)));
+        self.feeders.spawn(boxed(watcher::feed_watcher(self.quorum.clone(), request, updates)));
         Ok(Response::new(Box::pin(ReceiverStream::new(receiver))))
     }
 
@@ -229,6 +228,18 @@ impl controller_server::Controller for ControllerService {
             .try_send(report)
             .map_err(|_| Status::resource_exhausted("too many requests wait for the controller"))?;
         Ok(Response::new(pb::ReportUnreachableReply {}))
+    }
+
+    async fn check_deletion(
+        &self,
+        request: Request<pb::CheckDeletionRequest>,
+    ) -> Result<Response<pb::CheckDeletionReply>, Status> {
+        self.check(request.get_ref().sender.as_ref())?;
+        let (answer, answered) = oneshot::channel();
+        self.inputs
+            .try_send(Input::CheckDeletion(request.into_inner(), answer))
+            .map_err(|_| Status::resource_exhausted("too many requests wait for the controller"))?;
+        answered.await.map(Response::new).map_err(|_| reply::not_active(self.leader_address().as_deref()))
     }
 
     async fn forward(&self, request: Request<pb::ForwardRequest>) -> Result<Response<pb::ForwardReply>, Status> {
@@ -328,6 +339,7 @@ fn limit(timeout_ms: u32) -> Duration {
 fn foreign(who: &str, theirs: &str, ours: &str) -> String {
     format!(
         "{who} belongs to cluster {theirs} (meta.properties), the controller to cluster {ours}: check controller.quorum.voters and \
-         controller.quorum.bootstrap.servers"
+         controller.quorum.bootstrap.servers. If the other controllers lost their disks and formed a new cluster, stop them \
+         and empty their data directories; then run `raftsman quorum reform` on a surviving controller, and start it first"
     )
 }

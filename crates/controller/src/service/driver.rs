@@ -1,16 +1,18 @@
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::future::pending;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage};
 use raftsman_net::runtime::boxed;
-use raftsman_types::MonotonicTime;
+use raftsman_rpc::controller::{CheckDeletionReply, CheckDeletionRequest};
+use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
+use super::deletion::DeletionMonitor;
 use super::load_figures::LoadSurvey;
 use crate::actor::{
     Actor, ActorConfig, Effect, Event, Incident, NotDecided, ProposalId, ProposalOutcome, RequestId, Severity,
@@ -39,6 +41,9 @@ pub(crate) enum Input {
     },
     Session(SessionEvent),
     Controllers(Controllers),
+    /// The clocks of the other voters.
+    Clocks(BTreeMap<BrokerId, Option<WallTime>>),
+    CheckDeletion(CheckDeletionRequest, oneshot::Sender<CheckDeletionReply>),
     /// Asks for the metadata versions of the connected brokers.
     BrokerPositions(oneshot::Sender<Vec<BrokerPosition>>),
 }
@@ -55,6 +60,7 @@ pub(crate) struct Driver {
     quorum: Arc<Quorum>,
     actor: Option<Actor<StdRng>>,
     config: ActorConfig,
+    deletion: DeletionMonitor,
     loads: LoadSurvey,
     started: Instant,
     active: watch::Sender<bool>,
@@ -85,6 +91,7 @@ impl Driver {
         let mut driver = Driver {
             quorum,
             actor: None,
+            deletion: DeletionMonitor::new(config.node_id, MonotonicTime::default()),
             config,
             loads,
             started: Instant::now(),
@@ -129,6 +136,10 @@ impl Driver {
         MonotonicTime::from_start(self.started.elapsed())
     }
 
+    fn clocks(&self) -> (MonotonicTime, WallTime) {
+        (self.now(), SystemTime::now().into())
+    }
+
     fn deadline(&self) -> Option<Instant> {
         let due = self.actor.as_ref()?.next_deadline()?;
         Some(self.started + Duration::from_millis(due.as_millis()) + Duration::from_millis(1))
@@ -154,6 +165,7 @@ impl Driver {
             self.step(Event::LeadershipLost);
         }
         self.leads_in_term = term;
+        self.deletion = DeletionMonitor::new(self.config.node_id, self.now());
         if term.is_some() {
             if self.quorum.feed().image().cluster_id.is_none() {
                 self.survey_for_new_cluster().await;
@@ -231,6 +243,13 @@ impl Driver {
                 self.step(Event::Session(event));
             }
             Input::Controllers(controllers) => self.step(Event::ControllersSurveyed(controllers)),
+            Input::Clocks(clocks) => self.deletion.voters_surveyed(self.clocks(), &self.quorum.feed().image(), &clocks),
+            Input::CheckDeletion(request, answer) => {
+                if let Some(actor) = self.actor.as_ref().filter(|actor| actor.is_active()) {
+                    // The receiver may have given up.
+                    let _ = answer.send(self.deletion.check(self.clocks(), actor.image(), &request));
+                }
+            }
             Input::BrokerPositions(answer) => {
                 let positions = self.actor.as_ref().map(|actor| actor.broker_positions(self.now()));
                 // The receiver may have given up.
@@ -240,10 +259,11 @@ impl Driver {
     }
 
     fn step(&mut self, event: Event) {
-        let now = self.now();
+        let clocks @ (now, _) = self.clocks();
         let Some(actor) = &mut self.actor else { return };
         let mut effects = std::mem::take(&mut self.effects);
-        actor.set_wall_time(SystemTime::now().into());
+        actor.set_wall_time(self.deletion.trusted_time(clocks));
+        actor.suspend_expiry(!self.deletion.may_expire(clocks, actor.image()));
         actor.step(now, event, &mut effects);
         for effect in effects.drain(..) {
             self.carry_out(effect);

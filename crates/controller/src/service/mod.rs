@@ -8,6 +8,7 @@
 mod audit_log;
 mod controller_service;
 mod convert;
+mod deletion;
 mod driver;
 mod forwarded_caller;
 #[cfg(feature = "fuzzing")]

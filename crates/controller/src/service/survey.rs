@@ -1,4 +1,4 @@
-//! Tells the actor which features the controllers support, so that it registers them.
+//! Tells the driver which features the controllers support, and what time their clocks show.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,22 +9,37 @@ use tokio::time::timeout;
 use super::driver::Input;
 use crate::raft::{Quorum, QuorumState};
 
-const INTERVAL: Duration = Duration::from_secs(5);
+const FEATURES_INTERVAL: Duration = Duration::from_secs(5);
+const CLOCKS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Surveys the controllers while this one leads: regularly, and when the term or the number of
 /// members changes.
 pub(crate) async fn survey_while_leading(
     quorum: Arc<Quorum>,
-    mut states: watch::Receiver<QuorumState>,
+    states: watch::Receiver<QuorumState>,
     inputs: mpsc::Sender<Input>,
+) {
+    let features = || async { Input::Controllers(quorum.survey_controllers().await) };
+    let clocks = || async { Input::Clocks(quorum.read_clocks().await) };
+    tokio::join!(
+        repeat(states.clone(), &inputs, FEATURES_INTERVAL, features),
+        repeat(states, &inputs, CLOCKS_INTERVAL, clocks)
+    );
+}
+
+async fn repeat<F: Future<Output = Input>>(
+    mut states: watch::Receiver<QuorumState>,
+    inputs: &mpsc::Sender<Input>,
+    interval: Duration,
+    survey: impl Fn() -> F,
 ) {
     let key = |state: &QuorumState| (state.leads_in_term, state.members.len());
     while states.wait_for(|state| state.leads_in_term.is_some()).await.is_ok() {
         let surveyed = key(&states.borrow());
-        if inputs.send(Input::Controllers(quorum.survey_controllers().await)).await.is_err() {
+        if inputs.send(survey().await).await.is_err() {
             return;
         }
         // A change and the timeout both start the next survey.
-        let _ = timeout(INTERVAL, states.wait_for(|state| key(state) != surveyed)).await;
+        let _ = timeout(interval, states.wait_for(|state| key(state) != surveyed)).await;
     }
 }

@@ -1,26 +1,34 @@
 use std::sync::Arc;
+use std::time::Duration;
 
+use raftsman_metadata::{Ancestry, MetadataPosition};
 use raftsman_rpc::controller as pb;
 use tokio::sync::{mpsc, watch};
 use tonic::Status;
 
 use super::reply;
-use crate::raft::{FeedRead, MetadataFeed, snapshot_parts};
+use crate::raft::{FeedRead, Quorum, snapshot_parts};
 
 const BATCHES_AT_ONCE: usize = 64;
+/// How long a watcher that is ahead of this controller waits for it to catch up.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The most updates that wait for the watcher to read them.
 pub(super) const UPDATES_LIMIT: usize = 4;
 
 /// Sends updates to a watcher, starting with the version that it has. Ends when the watcher does,
 /// or when this controller's store stalls: then only other controllers get new entries.
-pub(super) async fn feed_watcher(
-    feed: Arc<MetadataFeed>,
-    from_version: u64,
-    mut stalled: watch::Receiver<bool>,
-    updates: Updates,
-) {
-    let mut version = from_version;
+pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadataRequest, updates: Updates) {
+    if let Some(position) = request.position
+        && let Err(status) = check_history(&quorum, position.into()).await
+    {
+        // The watcher may be gone.
+        let _ = updates.try_send(Err(status));
+        return;
+    }
+    let (feed, mut stalled) = (quorum.feed().clone(), quorum.watch_stalls());
+    drop(quorum);
+    let mut version = request.from_version;
     let mut versions = feed.watch_version();
     loop {
         versions.mark_unchanged();
@@ -41,6 +49,27 @@ pub(super) async fn feed_watcher(
             return;
         }
     }
+}
+
+/// Checks that this controller's entries continue the watcher's image. Only a leader that a majority
+/// confirms declares that they never will. Any other controller may be the one that is out of date.
+async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<(), Status> {
+    let (ancestry, mut versions) = (|| quorum.feed().image().ancestry_of(position), quorum.feed().watch_version());
+    let caught_up = async { while ancestry() == Ancestry::Ahead && versions.changed().await.is_ok() {} };
+    // The outcome is checked below.
+    let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await;
+    if ancestry() != Ancestry::Contained && !quorum.confirm_leadership().await {
+        return Err(reply::not_active(quorum.state().leader_address.as_deref()));
+    }
+    if ancestry() == Ancestry::Contained {
+        return Ok(());
+    }
+    Err(Status::failed_precondition(format!(
+        "this broker has metadata version {}, which is not in the active controller's history, as after the \
+         metadata was restored from a copy or the quorum was re-formed. Restart the broker: it then adopts the \
+         controller's metadata, and deletes nothing until you confirm",
+        position.version
+    )))
 }
 
 /// Returns when the store stalls or the controller is gone.

@@ -23,6 +23,9 @@ pub(super) fn schedule(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
 
 impl Groups {
     pub(super) fn expire_offsets(&self, ctx: &mut EventContext<'_>, first: &Str) {
+        if ctx.now.is_expiry_suspended {
+            return schedule(ctx, None);
+        }
         let mut pending: BTreeMap<&Str, BTreeSet<(&Str, i32)>> = BTreeMap::new();
         for (group_id, topic, partition, _) in pending_offsets(ctx.stored) {
             pending.entry(group_id).or_default().insert((topic, partition));

@@ -23,6 +23,8 @@ pub struct Now {
     pub monotonic: MonotonicTime,
     /// For timestamps in records.
     pub wall: WallTime,
+    /// Whether nothing may expire, for example because the wall clock is not trusted.
+    pub is_expiry_suspended: bool,
 }
 
 /// An input of a shard.

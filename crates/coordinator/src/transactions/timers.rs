@@ -78,6 +78,9 @@ impl Transactions {
 
     /// Forgets transactional ids that have not been used for long.
     pub(super) fn expire(&mut self, ctx: &mut EventContext<'_>, first: &Str) {
+        if ctx.now.is_expiry_suspended {
+            return schedule_expiry(ctx, None);
+        }
         let (now, retention) = (ctx.now.wall.0, ctx.config.id_expiration_ms);
         let is_expired = |stored: &Transaction| {
             !stored.status.is_open()

@@ -80,7 +80,7 @@ fn live(data: &[u8]) {
 fn now(ms: u64) -> Now {
     let mut monotonic = MonotonicTime::default();
     monotonic = monotonic + std::time::Duration::from_millis(ms);
-    Now { monotonic, wall: WallTime(1_000_000 + ms as i64) }
+    Now { monotonic, wall: WallTime(1_000_000 + ms as i64), ..Now::default() }
 }
 
 impl DrivenShard {

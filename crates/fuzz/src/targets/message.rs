@@ -128,6 +128,7 @@ macro_rules! for_each_request {
             alter_link::AlterLinkRequest,
             commit_link_offsets::CommitLinkOffsetsRequest,
             describe_links::DescribeLinksRequest,
+            resume_deletion::ResumeDeletionRequest,
         }
     };
 }

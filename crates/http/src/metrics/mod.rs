@@ -6,6 +6,7 @@ mod backup;
 mod broker;
 mod clients;
 mod controller;
+mod deletion;
 #[cfg(test)]
 mod documentation;
 mod links;
@@ -86,6 +87,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
             let none = Groups { lags: Vec::new(), counts: Default::default() };
             broker::write(&mut page, &broker, &groups.unwrap_or(none));
             clients::write(&mut page, &broker.client_metrics);
+            deletion::write(&mut page, &broker.deletion.status.findings());
             backup::write(&mut page, broker.config.remote.as_ref(), &last_backup_ms);
             links::write(&mut page, &broker.links.local());
             quotas::write(&mut page, &broker.quotas);

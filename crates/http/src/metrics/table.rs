@@ -188,6 +188,11 @@ metrics! {
         LINK_BYTES = Counter "raftsman_link_copied_bytes_total" ["link"]
             "Bytes that this broker has copied from the source.";
     }
+    "Deletion" {
+        DELETION_SUSPENDED = Gauge "raftsman_deletion_suspended" ["cause"]
+            "1 while deletion is suspended on any node of the cluster. The cause is `clock`, `newer_logs` or \
+             `second_writer`.";
+    }
     "Backups" {
         BACKUP_AGE = Gauge "raftsman_backup_age_seconds" []
             "Time since the last metadata backup, or since this broker became responsible for backups. 0 on other \

@@ -11,7 +11,7 @@ use raftsman_types::{TopicId, TopicPartition, WallTime};
 
 use super::partitions::STRAY_SUFFIX;
 use super::{DirectoryError, LogDirectory, PartitionDirectory};
-use crate::atomic_file::{read_small, write_renamed};
+use crate::atomic_file::{read_small, remove_if_there, write_renamed};
 use crate::error::{IoContext, LogError};
 use crate::log::base_offset_of;
 use crate::producer::without_trailer;
@@ -38,6 +38,9 @@ impl LogDirectory {
         let kept = self.remove_all_retired()?;
         self.set_strays_aside(&kept)?;
         self.hide_strays()?;
+        // A later takeover begins another history of the metadata.
+        let position = self.path.join(super::POSITION_FILE);
+        remove_if_there(&*self.fs, &position)?;
         self.recover_logs()?;
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))
     }

@@ -11,6 +11,8 @@ use crate::segment::Segment;
 pub struct DeletedSegments {
     pub segments: usize,
     pub bytes: u64,
+    /// How many of the segments exceeded `retention.ms`. The others exceeded `retention.bytes`.
+    pub expired: usize,
 }
 
 /// A segment's records from some offset on.
@@ -89,7 +91,7 @@ impl Log {
     fn delete_due(&mut self, upto: Offset, now: WallTime) -> Result<DeletedSegments, StorageError> {
         // Segments that an earlier call could not remove for lack of disk space.
         self.remove_segments_below_start(now)?;
-        let mut due = self.count_due(upto, now)?;
+        let (mut due, expired) = self.count_due(upto, now)?;
         if due == self.segments.len() {
             match self.roll(self.log_end_offset, now) {
                 // Lack of disk space or file descriptors must not prevent the deletion of the other
@@ -102,7 +104,7 @@ impl Log {
         if due > 0 {
             let new_start = self.segments.get(due).map_or(self.log_end_offset, |next| next.base_offset);
             deleted.bytes = self.segments[..due].iter().map(|segment| segment.size).sum();
-            deleted.segments = due;
+            (deleted.segments, deleted.expired) = (due, expired.min(due));
             self.log_start_offset = self.log_start_offset.max(new_start);
             self.producers.close_deleted(self.log_start_offset);
             if self.epochs.truncate_from_start(self.log_start_offset) {
@@ -113,11 +115,11 @@ impl Log {
         Ok(deleted)
     }
 
-    /// The number of oldest segments to remove.
-    fn count_due(&self, upto: Offset, now: WallTime) -> Result<usize, StorageError> {
+    /// The number of oldest segments to remove, and how many of them are too old.
+    fn count_due(&self, upto: Offset, now: WallTime) -> Result<(usize, usize), StorageError> {
         let retention_bytes = self.config.retention_bytes;
         let mut size = self.size_in_bytes();
-        let mut due = 0;
+        let (mut due, mut expired) = (0, 0);
         for (i, segment) in self.segments.iter().enumerate() {
             let next_base = self.segments.get(i + 1).map_or(self.log_end_offset, |next| next.base_offset);
             let is_active = i + 1 == self.segments.len();
@@ -132,9 +134,9 @@ impl Log {
                 break;
             }
             size -= segment.size;
-            due += 1;
+            (due, expired) = (due + 1, expired + usize::from(too_old));
         }
-        Ok(due)
+        Ok((due, expired))
     }
 
     fn is_too_old(&self, segment: &Segment, now: WallTime) -> Result<bool, StorageError> {

@@ -55,7 +55,7 @@ fn topic(name: &str, id: u8) -> MetadataRecord {
 fn sample() -> MetadataImage {
     let mut image = MetadataImage::default();
     let entries = [
-        vec![MetadataRecord::Activate { controller: BrokerId(3), epoch: None }],
+        vec![MetadataRecord::Activate { controller: BrokerId(3), epoch: None, time: None }],
         vec![
             MetadataRecord::FormCluster { cluster_id: "c".into() },
             MetadataRecord::SetFeatureLevel { name: "metadata.version".into(), level: 7 },
@@ -107,7 +107,7 @@ fn an_entry_takes_effect_only_on_the_version_on_which_it_was_decided() {
         assert_eq!(image, before);
     }
     // An activation takes effect on any version, but only if it is the entry's only record.
-    let activate = MetadataRecord::Activate { controller: BrokerId(4), epoch: None };
+    let activate = MetadataRecord::Activate { controller: BrokerId(4), epoch: None, time: None };
     let smuggled = MetadataEntry { base_version: 0, records: vec![activate.clone(), topic("late", 9)] };
     assert_eq!(image.replay(&smuggled), EntryOutcome::Stale);
     assert_eq!(image.replay(&MetadataEntry { base_version: 0, records: vec![activate] }), EntryOutcome::Applied);

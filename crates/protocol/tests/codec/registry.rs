@@ -190,6 +190,8 @@ pub const ENTRIES: &[Entry] = &[
     Entry::of::<remove_raft_voter::RemoveRaftVoterResponse>(),
     Entry::of::<renew_delegation_token::RenewDelegationTokenRequest>(),
     Entry::of::<renew_delegation_token::RenewDelegationTokenResponse>(),
+    Entry::of::<resume_deletion::ResumeDeletionRequest>(),
+    Entry::of::<resume_deletion::ResumeDeletionResponse>(),
     Entry::of::<sasl_authenticate::SaslAuthenticateRequest>(),
     Entry::of::<sasl_authenticate::SaslAuthenticateResponse>(),
     Entry::of::<sasl_handshake::SaslHandshakeRequest>(),

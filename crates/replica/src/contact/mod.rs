@@ -1,2 +1,3 @@
+pub(crate) mod deletion_guard;
 pub(crate) mod heartbeats;
 pub(crate) mod link;

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use raftsman_log::{CleanedGroup, Compaction, CompactionLimits, LogError};
+use raftsman_log::{CleanedGroup, Compaction, CompactionLimits, DeletedSegments, LogError};
 use raftsman_types::{LeaderEpoch, WallTime};
 
 use super::{Availability, Partition, ReplicaState};
@@ -32,7 +32,7 @@ impl Partition {
         // The two differ while a change is being applied.
         let applied = self.settings.read();
         let is_applied = applied.log == policy.log && applied.tiering == policy.tiering;
-        is_applied.then(|| Cleanup { state, policy, now: self.core.wall_time() })
+        is_applied.then(|| Cleanup { state, policy, now: self.core.trusted_time() })
     }
 }
 
@@ -41,9 +41,23 @@ impl Cleanup<'_> {
         self.state.log.expire_producers(self.now);
     }
 
-    pub fn delete_old_segments(self) -> Result<(), LogError> {
-        let upto = self.state.deletable_upto();
-        self.state.log.delete_old_segments(upto, self.now).map(drop)
+    pub fn delete_old_segments(self, partition: &Partition) -> Result<(), LogError> {
+        let (upto, from) = (self.state.deletable_upto(), self.state.log.log_start_offset());
+        let DeletedSegments { segments, bytes, expired } = self.state.log.delete_old_segments(upto, self.now)?;
+        if segments > 0 {
+            let (log, to) = (&self.policy.log, self.state.log.log_start_offset());
+            let local = if log.is_tiered { "local." } else { "" };
+            let by_time = (expired > 0).then(|| format!("{local}retention.ms={}", log.retention_ms));
+            let by_size = (expired < segments).then(|| format!("{local}retention.bytes={}", log.retention_bytes));
+            let reason = Vec::from_iter(by_time.into_iter().chain(by_size)).join(" and ");
+            tracing::info!(
+                partition = %partition.name(),
+                segments,
+                bytes,
+                "retention deleted offsets {from}..{to} from the disk because of {reason}"
+            );
+        }
+        Ok(())
     }
 
     /// Starts a compaction of the committed part of the log. `None` if there is nothing to compact.

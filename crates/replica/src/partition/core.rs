@@ -92,7 +92,17 @@ impl Core {
     }
 
     pub fn deletion_permit(&self) -> Option<DeletionPermit> {
-        self.current_image()?.confirm(&self.contact, self.now())
+        self.current_image()?.confirm(&self.contact, self.config.deletion_guard.as_deref(), self.now())
+    }
+
+    pub fn may_delete_objects(&self) -> bool {
+        self.config.deletion_guard.as_ref().is_none_or(|guard| guard.may_delete_objects())
+    }
+
+    /// The time for record timestamps and for expiry. A jump of this node's clock alone does not change it.
+    pub fn trusted_time(&self) -> WallTime {
+        let own = self.wall_time();
+        self.config.deletion_guard.as_ref().map_or(own, |guard| guard.trusted_time(own))
     }
 
     pub fn set_image(&self, image: &Arc<CurrentImage>) {

@@ -5,7 +5,6 @@ use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
 
-use super::cleanup::Cleanup;
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::requests::waiters::CommitOutcome;
 use crate::{DeleteRecordsError, RecordsDeleted};
@@ -73,7 +72,7 @@ impl Partition {
         let rolled = state.log.roll_if_due(self.core.wall_time()).map(drop);
         // Also done after an error: deleting segments frees the space that a new segment may have
         // lacked.
-        let deleted = self.cleanup(&mut state).map_or(Ok(()), Cleanup::delete_old_segments);
+        let deleted = self.cleanup(&mut state).map_or(Ok(()), |cleanup| cleanup.delete_old_segments(self));
         for error in [rolled, deleted].into_iter().filter_map(Result::err) {
             self.directory().log_failed(&self.core, &error);
         }

@@ -17,13 +17,13 @@ impl ReplicaManager {
     /// A failure is logged and ends the call.
     pub async fn empty_abandoned_folders(&self) -> Vec<TopicId> {
         let core = &self.inner.core;
-        let Some(image) = core.deletion_permit() else { return Vec::new() };
+        let Some(image) = core.deletion_permit().filter(|_| core.may_delete_objects()) else { return Vec::new() };
         let is_in_charge = image.brokers.keys().find(|id| image.is_active(**id)) == Some(&core.me());
         let (Some(remote), Some(cluster_id), true) = (&core.remote, &image.cluster_id, is_in_charge) else {
             return Vec::new();
         };
         let delay_ms = i64::try_from(remote.config.delete_delay.as_millis()).unwrap_or(i64::MAX);
-        let until = core.wall_time().0.saturating_sub(delay_ms);
+        let until = core.trusted_time().0.saturating_sub(delay_ms);
         let due = image.abandoned_folders.iter().filter(|(_, deleted_at)| deleted_at.0 <= until);
         let due: Vec<TopicId> = due.map(|(topic_id, _)| *topic_id).collect();
         let (mut emptied, since) = (Vec::new(), remote.abandoned_since(&image));

@@ -6,14 +6,16 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::MetadataDelta;
+use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use crate::incidents::{Incident, UNKNOWN_TOPIC};
 use crate::partition::Partition;
 use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
-use crate::{ReplicaManager, ReplicaRole};
+use crate::{DeletionGuard, ReplicaManager, ReplicaRole};
+
+const NEWER_THAN_METADATA: &str = "they are assigned to other brokers, but the metadata is older than they are";
 
 impl ReplicaManager {
     pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &CurrentImage) {
@@ -25,11 +27,65 @@ impl ReplicaManager {
         deleted().for_each(|change| self.metrics().forget_if_deleted(&change.topic, image));
     }
 
-    /// Deletes those of these replicas that the image assigns to other brokers only.
+    /// Deletes those of these replicas that the image assigns to other brokers only. Outdated
+    /// metadata only ends their roles, so that a reassignment can bring them back.
     pub(super) fn delete_moved(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let moved = replicas.filter(|at| image.partition(*at).is_some_and(|state| !state.has_replica(me)));
-        self.delete(moved, "they were moved to other brokers");
+        if self.is_metadata_outdated() {
+            for replica in moved.filter_map(|at| self.partition(at)) {
+                replica.resign();
+                replica.incident(Incident::Retained);
+            }
+        } else {
+            self.delete(moved, "they were moved to other brokers");
+        }
+    }
+
+    /// What suspends deletion on this broker.
+    pub fn deletion_guard(&self) -> Option<&dyn DeletionGuard> {
+        self.inner.core.config.deletion_guard.as_deref()
+    }
+
+    pub(crate) fn is_metadata_outdated(&self) -> bool {
+        self.deletion_guard().is_some_and(DeletionGuard::is_metadata_outdated)
+    }
+
+    /// Removes the replicas that were retained while the metadata was outdated. Those of partitions
+    /// without a leader are renamed and kept. Blocks.
+    pub fn remove_retained(&self) {
+        let (publishing, me) = (self.inner.publishing.lock(), self.inner.core.me());
+        let image = self.inner.core.current_image().filter(|_| !publishing.stopped && !self.is_metadata_outdated());
+        let Some(image) = image else { return };
+        let is_last_copy = |at: &TopicIdPartition| {
+            image.partition(*at).is_some_and(|state| !state.has_replica(me) && state.leader.is_none())
+                || self.may_be_last_copy(*at, &image)
+        };
+        self.set_aside(self.partitions().into_iter().filter(is_last_copy).collect(), NEWER_THAN_METADATA);
+        self.delete_moved(self.partitions().into_iter(), &image);
+    }
+
+    /// Describes evidence in the logs that this image is older than they are. Call it before the
+    /// first image is published.
+    pub fn find_newer_log(&self, image: &MetadataImage) -> Option<String> {
+        let (stopped_in, me) = (self.inner.clean_shutdown_epoch, self.inner.core.me());
+        // Kafka's broker epochs are not comparable with ours.
+        if image.origin.is_none() && image.broker_epoch(me).is_some_and(|epoch| stopped_in >= epoch) {
+            return Some(format!("it last stopped in broker epoch {stopped_in}, which the metadata had not reached"));
+        }
+        self.inner.replicas().iter().find_map(|replica| {
+            let (epoch, state) = (replica.log_end().last_epoch, image.partition(replica.at)?);
+            // A mirrored or restored log can have the epochs of another cluster.
+            let is_copied = image.mirrors.contains_key(&replica.at.topic_id)
+                || image.remote_logs.get(&replica.at).is_some_and(|log| log.last_epoch >= epoch);
+            (epoch > state.leader_epoch && !is_copied).then(|| {
+                format!(
+                    "{} has leader epoch {epoch} in its log, and {} in the metadata",
+                    replica.name(),
+                    state.leader_epoch
+                )
+            })
+        })
     }
 
     fn delete(&self, replicas: impl Iterator<Item = TopicIdPartition>, reason: &'static str) {
@@ -112,15 +168,16 @@ impl ReplicaManager {
         self.keep(self.partitions().into_iter().filter(may_return), image);
         let (known, strays): (Vec<_>, _) = self.partitions().into_iter().partition(|at| image.partition(*at).is_some());
         self.set_strays_aside(strays);
-        let newer = known.iter().copied().filter(|at| self.may_be_last_copy(*at, image)).collect();
-        self.set_aside(newer, "they are assigned to other brokers, but the metadata is older than they are");
+        let is_outdated = self.is_metadata_outdated();
+        let newer = known.iter().copied().filter(|at| !is_outdated && self.may_be_last_copy(*at, image)).collect();
+        self.set_aside(newer, NEWER_THAN_METADATA);
         self.delete_moved(known.into_iter(), image);
         self.inner.damaged.lock().retain(|at, replica| {
             let path = std::slice::from_ref(&replica.path);
             match image.partition(*at) {
                 None => !replica.directory.set_strays_aside(core, path),
-                Some(state) if !state.has_replica(core.me()) => !replica.directory.retire(core, path, Duration::ZERO),
-                Some(_) => true,
+                Some(state) if is_outdated || state.has_replica(core.me()) => true,
+                Some(_) => !replica.directory.retire(core, path, Duration::ZERO),
             }
         });
     }

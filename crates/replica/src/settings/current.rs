@@ -13,6 +13,7 @@ use raftsman_types::{BrokerEpoch, MonotonicTime, TopicId};
 
 use super::TopicSettings;
 use crate::ReplicaConfig;
+use crate::contact::deletion_guard::DeletionGuard;
 use crate::contact::heartbeats::Contact;
 
 /// A metadata image that has this broker's latest registration, and therefore every change that was
@@ -23,8 +24,9 @@ pub(crate) struct CurrentImage {
     resolved: Mutex<HashMap<Option<TopicId>, Arc<TopicSettings>>>,
 }
 
-/// A [`CurrentImage`] that the active controller has confirmed within the last session. Background
-/// work obtains one immediately before each deletion, and does not store it.
+/// A [`CurrentImage`] that the active controller has confirmed within the last session, while
+/// deletion is not suspended. Background work obtains one immediately before each deletion, and does
+/// not store it.
 pub(crate) struct DeletionPermit(Arc<CurrentImage>);
 
 impl CurrentImage {
@@ -51,9 +53,14 @@ impl CurrentImage {
     }
 
     /// `None` while this broker is disconnected from the controllers or behind them, because a policy
-    /// may have changed meanwhile.
-    pub fn confirm(self: Arc<Self>, contact: &Contact, now: MonotonicTime) -> Option<DeletionPermit> {
-        contact.is_live(now).then_some(DeletionPermit(self))
+    /// may have changed meanwhile, and while the guard suspends deletion.
+    pub fn confirm(
+        self: Arc<Self>,
+        contact: &Contact,
+        guard: Option<&dyn DeletionGuard>,
+        now: MonotonicTime,
+    ) -> Option<DeletionPermit> {
+        (contact.is_live(now) && guard.is_none_or(DeletionGuard::may_delete)).then_some(DeletionPermit(self))
     }
 }
 

@@ -71,7 +71,8 @@ impl ReplicaManager {
             let has_existed = image.is_undeleted(at);
             if absent.incomplete.contains(&name) && !has_existed {
                 continue;
-            } else if has_existed || absent.gone.contains(&name) || is_taken(&name) {
+            } else if has_existed || absent.gone.contains(&name) || is_taken(&name) || self.is_metadata_outdated() {
+                // With outdated metadata, the replica may have been moved to another broker since.
                 if is_counted_on || state.last_known_leader == Some(me) {
                     self.inner.core.incident(Incident::Lost, || name.to_string());
                     missing.gone.insert(at);

@@ -22,8 +22,12 @@ pub(super) fn is_due(last: Option<SnapshotName>, next: SnapshotName, interval_ms
     last.is_none_or(|last| interval_of(last) != interval_of(next) || last.version != next.version)
 }
 
+/// The newest snapshots of a generation never expire.
+const KEPT_SNAPSHOTS: usize = 3;
+
 /// The ages of the listed snapshots. Only the first listing uses the wall clock, so that a later
-/// jump of the clock neither expires snapshots nor preserves them.
+/// jump of the clock neither expires snapshots nor preserves them. In the first listing, a pause in
+/// the backups counts as two intervals at most, because an outage looks the same as a wrong clock.
 #[derive(Debug, Default)]
 pub(super) struct SnapshotAges {
     ages_ms: Option<BTreeMap<SnapshotName, i64>>,
@@ -31,22 +35,27 @@ pub(super) struct SnapshotAges {
 
 impl SnapshotAges {
     /// `elapsed_ms` is the monotonic time since the previous call.
-    pub fn update(&mut self, names: &[SnapshotName], now: WallTime, elapsed_ms: i64) {
-        let age = |name: &SnapshotName| match &self.ages_ms {
+    pub fn update(&mut self, names: &[SnapshotName], now: WallTime, elapsed_ms: i64, interval_ms: i64) {
+        let (mut later, mut total_ms) = (now, 0i64);
+        let mut age = |name: &SnapshotName| match &self.ages_ms {
             Some(known) => known.get(name).map_or(0, |age| age.saturating_add(elapsed_ms)),
-            None => now.0.saturating_sub(name.taken_at.0).max(0),
+            None => {
+                let pause_ms = std::mem::replace(&mut later, name.taken_at).0.saturating_sub(name.taken_at.0);
+                total_ms = total_ms.saturating_add(pause_ms.min(interval_ms.saturating_mul(2)).max(0));
+                total_ms
+            }
         };
-        self.ages_ms = Some(names.iter().map(|name| (*name, age(name))).collect());
+        self.ages_ms = Some(names.iter().rev().map(|name| (*name, age(name))).collect());
     }
 
     pub fn youngest_ms(&self) -> Option<i64> {
         self.ages_ms.as_ref()?.values().min().copied()
     }
 
-    /// The expired snapshots of a generation. Its newest snapshot never expires.
+    /// The expired snapshots of a generation.
     pub fn expired(&self, generation: u32, delay_ms: i64) -> Vec<SnapshotName> {
-        let older = self.ages_ms.iter().flatten().rev().filter(|(name, _)| name.generation == generation).skip(1);
-        older.skip_while(|(_, age)| **age <= delay_ms).map(|(name, _)| *name).collect()
+        let older = self.ages_ms.iter().flatten().rev().filter(|(name, _)| name.generation == generation);
+        older.skip(KEPT_SNAPSHOTS).skip_while(|(_, age)| **age <= delay_ms).map(|(name, _)| *name).collect()
     }
 }
 
@@ -69,18 +78,33 @@ mod tests {
         );
     }
 
+    fn expired(ages: &SnapshotAges) -> Vec<u64> {
+        ages.expired(0, 100).iter().map(|name| name.version).collect()
+    }
+
     #[test]
     fn snapshots_expire_by_elapsed_time_except_the_newest_of_a_generation() {
         let mut ages = SnapshotAges::default();
-        // The clock was ahead at version 2.
-        let names =
-            [name(10, 1), name(9000, 2), name(30, 3), name(40, 4), SnapshotName { generation: 1, ..name(50, 1) }];
-        for (now, elapsed_ms, expired) in
+        let mut names = Vec::from_iter((1..=6).map(|version| name(10 * version as i64, version)));
+        names.push(SnapshotName { generation: 1, ..name(70, 1) });
+        for (now, elapsed_ms, versions) in
             [(115, 0, &[1][..]), (9999, 5, &[1]), (0, 20, &[3, 2, 1]), (0, 999, &[3, 2, 1])]
         {
-            ages.update(&names, WallTime(now), elapsed_ms);
-            assert_eq!(Vec::from_iter(ages.expired(0, 100).iter().map(|name| name.version)), expired);
-            assert_eq!(ages.expired(1, 100), []);
+            ages.update(&names, WallTime(now), elapsed_ms, 50);
+            assert_eq!((&expired(&ages)[..], ages.expired(1, 100)), (versions, Vec::new()));
+        }
+    }
+
+    #[test]
+    fn a_start_with_a_wrong_clock_ages_snapshots_by_two_intervals() {
+        let before = Vec::from_iter((1..=10).map(|version| name(10 * version as i64, version)));
+        let after = [&before[..], &[name(900_000, 11), name(900_005, 12), name(900_010, 13)]].concat();
+        // The first start, another one with the wrong clock, and one with the right clock.
+        for (names, now, versions) in [(&before, 900_000, &[1][..]), (&after, 900_010, &[2, 1]), (&after, 150, &[2, 1])]
+        {
+            let mut ages = SnapshotAges::default();
+            ages.update(names, WallTime(now), 0, 10);
+            assert_eq!(expired(&ages), versions);
         }
     }
 }

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use raftsman_broker::config::RemoteConfig;
+use raftsman_broker::deletion::DeletionGuard;
 use raftsman_broker::{BrokerHandle, metadata_is_current};
 use raftsman_metadata::{BrokerRegistration, MetadataImage, features};
 use raftsman_tiering::{BucketError, SnapshotName};
@@ -35,7 +36,9 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
     let mut is_failing = false;
     loop {
         let began = now();
-        let pause = schedule::next_look(began, interval_ms).0.abs_diff(began.0);
+        // A copy of this cluster gets another delay, and so other names for its snapshots.
+        let delay = u64::from(remote.writer_id) % (interval_ms.unsigned_abs() / 32).clamp(1, 5000);
+        let pause = schedule::next_look(began, interval_ms).0.abs_diff(began.0) + delay;
         tokio::time::sleep(Duration::from_millis(pause)).await;
         let (image, health) = (broker.state().metadata.load(), broker.health());
         let rank = image.brokers.keys().filter(|id| image.is_active(**id)).position(|id| *id == health.node_id);
@@ -76,10 +79,12 @@ impl Uploader<'_> {
             let feature = features::RAFTSMAN_METADATA_VERSION;
             return Err(format!("upgrade all nodes, then run kafka-features upgrade --feature {feature}=2").into());
         }
-        let (bucket, taken_at) = (&*self.remote.bucket, now());
+        let deletion = &self.broker.state().deletion.status;
+        let (bucket, taken_at) = (&*self.remote.bucket, deletion.trusted_time(now()));
         let cluster_id = image.cluster_id.as_deref().ok_or("the cluster has no id yet")?;
         let names = SnapshotName::list(bucket, cluster_id).await?;
-        self.ages.update(&names, now(), millis(std::mem::replace(&mut self.listed_at, Instant::now()).elapsed()));
+        let elapsed_ms = millis(std::mem::replace(&mut self.listed_at, Instant::now()).elapsed());
+        self.ages.update(&names, taken_at, elapsed_ms, self.interval_ms);
         // Other brokers step in one after the other when snapshots stop appearing.
         let idle_ms = self.ages.youngest_ms().unwrap_or(i64::MAX).min(millis(self.started_at.elapsed()));
         if rank > 0 && idle_ms / self.interval_ms <= rank as i64 {
@@ -94,13 +99,14 @@ impl Uploader<'_> {
         let name = SnapshotName { generation, version: image.version, taken_at, is_legacy: false };
         let is_behind =
             names.last().is_some_and(|newest| (newest.generation, newest.version) > (generation, name.version));
-        if is_behind || !schedule::is_due(self.last, name, self.interval_ms) {
+        if is_behind || names.contains(&name) || !schedule::is_due(self.last, name, self.interval_ms) {
             return Ok(());
         }
         let (image, config) = (Arc::clone(image), self.broker.state().config.clone());
         let bytes = tokio::task::spawn_blocking(move || snapshot::encode(&image, &config.raw)).await?;
         // Deleting comes right before the upload, so that no copier takes the room that it makes in a full bucket.
-        let expired = self.ages.expired(generation, millis(self.remote.delete_delay));
+        let delay_ms = if deletion.may_delete_objects() { millis(self.remote.delete_delay) } else { i64::MAX };
+        let expired = self.ages.expired(generation, delay_ms);
         let deleted = bucket.delete(expired.iter().rev().map(|name| name.key(cluster_id)).collect()).await;
         bucket.put(&name.key(cluster_id), vec![bytes]).await?;
         self.last = Some(name);

@@ -27,6 +27,9 @@ pub(super) struct Expired {
 
 impl<L: Leader> Round<'_, L> {
     pub(super) async fn delete_unused(&mut self) -> Result<(), CopyError> {
+        if self.local.policy.keeps_objects {
+            return Ok(());
+        }
         self.delete_expired().await?;
         self.delete_retired().await?;
         let wait_ms = millis(self.local.policy.delete_delay).min(ORPHANS_WAIT_MS);

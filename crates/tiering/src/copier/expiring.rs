@@ -18,7 +18,10 @@ impl<L: Leader> Round<'_, L> {
         let spans: Vec<Span> = remote.into_iter().chain(self.local.uncopied.iter().copied()).collect();
         let due = self.local.policy.retention.start(&spans, self.local.high_watermark, self.leader.now());
         let Some(due) = due.filter(|due| *due > start) else { return Ok(false) };
-        self.leader.commit(RemoteLogChange::AdvanceStart(due)).await?;
+        let reason = self.local.policy.retention.reason(&spans[0], self.leader.now());
+        if self.leader.commit(RemoteLogChange::AdvanceStart(due)).await?.is_some_and(|log| log.start >= due) {
+            self.leader.retention_applied(start..due, &reason);
+        }
         Ok(true)
     }
 
@@ -36,8 +39,12 @@ impl<L: Leader> Round<'_, L> {
             return Ok(());
         }
         let (mut manifest, retired_at) = (self.take_manifest().await?, self.retirement_time());
+        let mut expired = None;
         while let Some(first) = manifest.pieces.first() {
             if is_due(&first.span(), start, total) {
+                if first.end > start {
+                    expired.get_or_insert_with(|| (start, retention.reason(&first.span(), now)));
+                }
                 (start, total) = (start.max(first.end), total.saturating_sub(first.bytes));
                 manifest.retire_first(retired_at);
             } else if first.is_page {
@@ -55,6 +62,9 @@ impl<L: Leader> Round<'_, L> {
             }
             let (at, unused_since) = (self.leader.now(), self.leader.metadata_version());
             self.copier.expired.get_or_insert(Expired { below: start, at, unused_since });
+        }
+        if let Some((from, reason)) = expired.filter(|_| self.log.start >= start) {
+            self.leader.retention_applied(from..start, &reason);
         }
         committed
     }

@@ -1,3 +1,5 @@
+use std::ops::Range;
+
 use bytes::Bytes;
 use raftsman_metadata::{RemoteLog, RemoteLogChange};
 use raftsman_types::{Offset, WallTime};
@@ -38,6 +40,9 @@ pub trait Leader: Sync {
     /// Asks the controller, again and again if need be, until this replica's metadata shows the
     /// change or that it can never apply. Returns the remote log that the metadata has then.
     fn commit(&self, change: RemoteLogChange) -> impl Future<Output = Result<Option<RemoteLog>, CopyError>> + Send;
+
+    /// Reports that retention has removed these offsets from a tiered log, because of this setting.
+    fn retention_applied(&self, offsets: Range<Offset>, reason: &str);
 
     /// Empties the local log, which then starts at this offset.
     fn begin_download(&self, start: Offset) -> impl Future<Output = Result<(), CopyError>> + Send;

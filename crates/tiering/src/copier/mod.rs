@@ -217,7 +217,7 @@ impl<L: Leader> Round<'_, L> {
     /// Empties the folder of a partition that is neither tiered nor backed up any more.
     async fn dissolve(&mut self) -> Result<Progress, CopyError> {
         self.delete_unused().await?;
-        if self.digest().await?.retired.is_none() {
+        if !self.local.policy.keeps_objects && self.digest().await?.retired.is_none() {
             if self.log.manifest.is_some() {
                 self.commit(RemoteLog { manifest: None, ..self.log.clone() }).await?;
                 self.manifest = None;

@@ -46,6 +46,9 @@ pub struct State {
     pub now_ms: i64,
     pub retention_ms: Option<i64>,
     pub remote: Option<RemoteLog>,
+    pub keeps_objects: bool,
+    /// What retention has reported.
+    pub deletions: Vec<String>,
     names: u64,
 }
 
@@ -162,6 +165,7 @@ impl Leader for ListLeader {
         let mut policy = Policy {
             is_tiered: !state.is_untiered,
             is_compacted: state.is_compacted,
+            keeps_objects: state.keeps_objects,
             backup_interval: state.has_backups.then_some(Duration::from_millis(1)),
             copy_lag: Some(CopyLag::default()),
             ..Policy::default()
@@ -213,6 +217,10 @@ impl Leader for ListLeader {
         state.metadata_version += 1;
         state.remote = change.applied_to(state.remote.as_ref()).expect("nobody else changes it");
         Ok(state.remote.clone())
+    }
+
+    fn retention_applied(&self, offsets: Range<Offset>, reason: &str) {
+        self.state.lock().deletions.push(format!("{offsets:?} {reason}"));
     }
 
     async fn begin_download(&self, _: Offset) -> Result<(), CopyError> {

@@ -76,3 +76,16 @@ fn retention_that_is_raised_during_a_round_deletes_nothing() {
     let outcome = leader.after(&mut copier, |state| state.retention_ms = Some(state.now_ms + DELAY_MS - 3));
     assert_eq!((outcome, leader.remote().start), (Err(CopyError::Superseded), 0));
 }
+
+#[test]
+fn retention_is_reported_and_objects_stay_while_deletion_is_suspended() {
+    let (leader, mut copier, _) = tiered();
+    let retention_ms = leader.state.lock().now_ms + DELAY_MS - 3;
+    leader.after(&mut copier, |state| state.retention_ms = Some(retention_ms)).unwrap();
+    assert_eq!(leader.state.lock().deletions, [format!("0..3 retention.ms={retention_ms}")]);
+    let mut copier = leader.copier(2);
+    leader.after(&mut copier, |state| (state.retention_ms, state.keeps_objects) = (None, true)).unwrap();
+    assert_eq!(leader.keys(".log").len(), 4);
+    leader.after(&mut copier, |state| state.keeps_objects = false).unwrap();
+    assert_eq!(leader.keys(".log").len(), 1);
+}

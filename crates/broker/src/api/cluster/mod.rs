@@ -5,4 +5,5 @@ pub(super) mod describe_topic_partitions;
 pub(super) mod fresh_leaders;
 pub(super) mod leader_hints;
 pub(super) mod metadata;
+pub(super) mod resume_deletion;
 pub(super) mod telemetry;

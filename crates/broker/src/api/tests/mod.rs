@@ -135,6 +135,7 @@ impl TestBroker {
                 Handle::current(),
             ),
             links,
+            deletion: crate::deletion::Deletion::default(),
             share_states,
             share,
             client_metrics: ClientMetrics::default(),

@@ -2,20 +2,21 @@ use std::collections::HashMap;
 use std::future::Future;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
+use raftsman_metadata::Suspensions;
 use raftsman_net::Security;
 use raftsman_net::runtime::boxed;
-use raftsman_rpc::ACTIVE_CONTROLLER_KEY;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{
     AdministerReply, AdministerRequest, AllocateProducerIdsRequest, AlterPartitionReply, AlterPartitionRequest,
-    AlterRemoteLogsReply, AlterRemoteLogsRequest, AssignDirectoriesRequest, CreateTopics, DescribeQuorumReply,
-    DescribeQuorumRequest, ForwardReply, ForwardRequest, RegisterBrokerReply, RegisterBrokerRequest,
-    ReportRemovalsRequest, ReportUnreachableRequest, Sender, administer_request,
+    AlterRemoteLogsReply, AlterRemoteLogsRequest, AssignDirectoriesRequest, CheckDeletionReply, CheckDeletionRequest,
+    CreateTopics, DescribeQuorumReply, DescribeQuorumRequest, ForwardReply, ForwardRequest, RegisterBrokerReply,
+    RegisterBrokerRequest, ReportRemovalsRequest, ReportUnreachableRequest, Sender, administer_request,
 };
-use raftsman_types::{BrokerId, ErrorCode};
+use raftsman_rpc::{ACTIVE_CONTROLLER_KEY, suspensions_to_pb};
+use raftsman_types::{BrokerId, ErrorCode, WallTime};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tonic::transport::Channel;
@@ -209,6 +210,31 @@ impl ControllerClient {
     pub(crate) async fn describe_quorum_as_known(&self) -> Result<DescribeQuorumReply, ControllerError> {
         self.call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| async move {
             rpc.describe_quorum(DescribeQuorumRequest {}).await
+        })
+        .await
+    }
+
+    /// Sends this broker's clock and suspensions. `None` if the active controller is of release 0.2.0.
+    pub(crate) async fn check_deletion(
+        &self,
+        suspensions: Suspensions,
+        timeout: Duration,
+    ) -> Result<Option<CheckDeletionReply>, ControllerError> {
+        let (sender, suspensions) = (Some(self.sender()), suspensions_to_pb(&suspensions));
+        self.call(timeout, Repeat::Harmless, move |mut rpc| {
+            let wall_time_ms = WallTime::from(SystemTime::now()).0;
+            let request =
+                CheckDeletionRequest { sender: sender.clone(), wall_time_ms, suspensions: suspensions.clone() };
+            async move {
+                match rpc.check_deletion(request).await {
+                    Err(status) if status.code() == Code::Unimplemented => {
+                        let quorum = rpc.describe_quorum(DescribeQuorumRequest {}).await?.into_inner();
+                        let is_active = quorum.active_controller == Some(quorum.node_id);
+                        if is_active { Ok(Response::new(None)) } else { Err(not_active(&quorum)) }
+                    }
+                    reply => Ok(reply?.map(Some)),
+                }
+            }
         })
         .await
     }

@@ -227,6 +227,11 @@ impl Controller for Shared {
         Ok(Response::new(ReportUnreachableReply {}))
     }
 
+    async fn check_deletion(&self, request: Request<CheckDeletionRequest>) -> Reply<CheckDeletionReply> {
+        let majority_time_ms = Some(request.get_ref().wall_time_ms);
+        Ok(Response::new(CheckDeletionReply { majority_time_ms, ..Default::default() }))
+    }
+
     async fn describe_quorum(&self, _request: Request<DescribeQuorumRequest>) -> Reply<DescribeQuorumReply> {
         Ok(Response::new(DescribeQuorumReply::default()))
     }

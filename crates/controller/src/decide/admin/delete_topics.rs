@@ -58,7 +58,7 @@ pub(super) fn delete_topics(
         });
     }
     if !seen.is_empty() {
-        deleted::expire(call.context, &mut draft);
+        deleted::expire(None, &mut draft);
     }
     draft.finish(DeleteTopicsResponse { throttle_time_ms: allowance.throttle_time_ms(), responses })
 }

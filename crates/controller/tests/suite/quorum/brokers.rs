@@ -72,7 +72,7 @@ pub async fn watch_until(client: &mut ControllerClient<Channel>, version: u64) -
 }
 
 pub async fn watch(client: &mut ControllerClient<Channel>, reached: impl Fn(&MetadataImage) -> bool) -> MetadataImage {
-    let request = pb::WatchMetadataRequest { cluster_id: String::new(), broker_id: 1, from_version: 0 };
+    let request = pb::WatchMetadataRequest { broker_id: 1, ..Default::default() };
     let mut updates = client.watch_metadata(request).await.unwrap().into_inner();
     let mut image = MetadataImage::default();
     let mut records: Vec<MetadataRecord> = Vec::new();
@@ -204,7 +204,7 @@ async fn requests_of_another_cluster_are_refused() {
     let reply = client.register_broker(request).await.unwrap().into_inner();
     assert_eq!(reply.error_code, 104, "INCONSISTENT_CLUSTER_ID");
     assert!(reply.error_message.contains("other"), "{}", reply.error_message);
-    let watch = pb::WatchMetadataRequest { cluster_id: "other".into(), broker_id: 1, from_version: 0 };
+    let watch = pb::WatchMetadataRequest { cluster_id: "other".into(), broker_id: 1, ..Default::default() };
     assert_eq!(client.watch_metadata(watch).await.unwrap_err().code(), Code::FailedPrecondition);
     let garbled = pb::AlterPartitionRequest { sender: None, partitions: vec![] };
     assert_eq!(client.alter_partition(garbled).await.unwrap_err().code(), Code::InvalidArgument);

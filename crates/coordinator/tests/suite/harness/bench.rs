@@ -294,5 +294,5 @@ fn through_bytes<R: Record>(record: &R) -> R {
 }
 
 pub fn now(ms: u64) -> Now {
-    Now { monotonic: MonotonicTime::from_millis(ms), wall: WallTime(EPOCH_MS + ms as i64) }
+    Now { monotonic: MonotonicTime::from_millis(ms), wall: WallTime(EPOCH_MS + ms as i64), ..Now::default() }
 }

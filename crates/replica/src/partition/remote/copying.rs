@@ -1,5 +1,6 @@
 //! Runs a leader's copier, and gives it the replica's log.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -67,7 +68,7 @@ impl Partition {
         let epoch = self.state.lock_for_visit().copying_epoch();
         let (Some(epoch), Some(folder)) = (epoch, self.folder()) else { return *slot = None };
         slot.take_if(|copier| copier.leader_epoch() != epoch);
-        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(folder, epoch, self.core.wall_time())));
+        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(folder, epoch, self.core.trusted_time())));
         let leader = CopyingLeader { partition: Arc::clone(&self), remote, epoch };
         loop {
             let outcome = copier.round(&leader).await;
@@ -171,13 +172,13 @@ impl Leader for CopyingLeader {
     }
 
     fn now(&self) -> WallTime {
-        self.partition.core.wall_time()
+        self.partition.core.trusted_time()
     }
 
     fn unique_name(&self) -> String {
         // The time is needed because both epochs repeat after the metadata was restored from a copy.
-        let core = &self.partition.core;
-        format!("{}-{}-{}", core.broker_epoch().0.unsigned_abs(), core.next_id(), self.now().0.unsigned_abs())
+        let (core, time, writer_id) = (&self.partition.core, self.now().0.unsigned_abs(), self.remote.config.writer_id);
+        format!("{}-{}-{time}-{writer_id}", core.broker_epoch().0.unsigned_abs(), core.next_id())
     }
 
     async fn turn(&self) -> Result<OwnedSemaphorePermit, CopyError> {
@@ -188,7 +189,9 @@ impl Leader for CopyingLeader {
     async fn local_log(&self) -> Result<LocalLog, CopyError> {
         let (backup_interval, delete_delay) = (self.remote.config.backup_interval, self.remote.config.delete_delay);
         self.with_state(move |partition, state| {
-            let mut policy = Policy { backup_interval, delete_delay, ..partition.settings.read().tiering };
+            let keeps_objects = !partition.core.may_delete_objects();
+            let mut policy =
+                Policy { backup_interval, delete_delay, keeps_objects, ..partition.settings.read().tiering };
             // An unconfirmed policy neither expires records nor ends tiering.
             if partition.cleanup(state).is_none() {
                 policy.retention = Retention::default();
@@ -237,6 +240,11 @@ impl Leader for CopyingLeader {
 
     async fn commit(&self, change: RemoteLogChange) -> Result<Option<RemoteLog>, CopyError> {
         self.partition.commit_remote(&self.remote, self.epoch, change).await.ok_or(CopyError::Superseded)
+    }
+
+    fn retention_applied(&self, offsets: Range<Offset>, reason: &str) {
+        let partition = self.partition.name();
+        tracing::info!(%partition, "retention deleted offsets {offsets:?} from the tiered log because of {reason}");
     }
 
     async fn begin_download(&self, start: Offset) -> Result<(), CopyError> {

@@ -86,6 +86,10 @@ pub(super) async fn links() {
             [Alter C] => |r| r.error_code == 31;
         commit_link_offsets::CommitLinkOffsetsRequest 0 {}
             [ClusterAction C] => |r| r.error_code == 31;
+        resume_deletion::ResumeDeletionRequest 0 { validate_only: true }
+            [Describe C] => |r| r.error_code == 31;
+        resume_deletion::ResumeDeletionRequest 0 {}
+            [Alter C] => |r| r.error_code == 31;
         describe_links::DescribeLinksRequest 0 { is_local: true }
             [ClusterAction C] => |r| r.error_code == 31;
         describe_links::DescribeLinksRequest 0 { includes_deleted: true }

@@ -1,0 +1,163 @@
+//! Suspends retention, compaction, expiry and the removal of objects while there is a reason to
+//! doubt them.
+//!
+//! | cause | found by | applies to | ends |
+//! |---|---|---|---|
+//! | a clock is far from the majority's | the active controller | that node | automatically |
+//! | logs are newer than the metadata | `status`, with the position in `stored` | all nodes | by confirmation |
+//! | the object storage has a second writer | `writers` | all nodes | by confirmation |
+//!
+//! Each broker sends its clock and its suspensions to the active controller every second, and gets
+//! those of the cluster in return.
+
+mod status;
+mod stored;
+mod writers;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+pub use raftsman_replica::DeletionGuard;
+
+pub use self::status::{Cause, DeletionStatus, Finding};
+pub use self::stored::suspend_deletion;
+use self::writers::GuardedBucket;
+use crate::api::BrokerState;
+use crate::cluster::{BrokerStatus, MetadataCache};
+use crate::config::BrokerConfig;
+
+const EXCHANGE_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval until the clocks have been compared for the first time.
+const FIRST_EXCHANGE_INTERVAL: Duration = Duration::from_millis(200);
+const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(3);
+/// The delay before the position is stored, so that a failover does not wait for that disk write.
+const STORE_DELAY: Duration = Duration::from_millis(200);
+const STORE_RETRY: Duration = Duration::from_secs(5);
+
+/// A broker's part in suspending deletion.
+#[derive(Default)]
+pub struct Deletion {
+    pub status: Arc<DeletionStatus>,
+    bucket: Option<Arc<GuardedBucket>>,
+}
+
+impl Deletion {
+    /// Reads the log directories, and puts the guard in front of the object storage in `config`.
+    pub(crate) fn open(config: &mut BrokerConfig, broker: &Arc<BrokerStatus>, metadata: &MetadataCache) -> Deletion {
+        let status = Arc::new(DeletionStatus::load(config.node_id, &config.log_dirs));
+        let guard = |remote| Arc::new(GuardedBucket::new(config, remote, &status, broker, metadata));
+        let bucket = config.remote.as_ref().map(guard);
+        if let Some((remote, guarded)) = config.remote.as_mut().zip(bucket.clone()) {
+            remote.bucket = guarded;
+        }
+        Deletion { status, bucket }
+    }
+}
+
+/// Runs as long as the broker does.
+pub(crate) async fn run(state: Arc<BrokerState>) {
+    // No other node may hear from this broker before it has compared its logs with the metadata.
+    if state.metadata.subscribe().wait_for(|image| state.broker_status.is_registered_in(image)).await.is_err() {
+        return;
+    }
+    let writers = async {
+        if let Some(bucket) = &state.deletion.bucket {
+            bucket.check_regularly(|| state.replicas.is_in_contact()).await;
+        }
+    };
+    tokio::join!(exchange_regularly(&state), store_changes(&state), writers);
+}
+
+async fn exchange_regularly(state: &BrokerState) {
+    let status = &state.deletion.status;
+    let (mut logged, mut was_outdated, mut pause) = (Vec::new(), true, FIRST_EXCHANGE_INTERVAL);
+    loop {
+        if let Err(error) = exchange(state, EXCHANGE_TIMEOUT).await {
+            tracing::debug!("cannot check whether deletion is suspended: {error}");
+        }
+        log_changes(&mut logged, &status.findings());
+        if std::mem::replace(&mut was_outdated, status.is_metadata_outdated()) && !was_outdated {
+            let replicas = state.replicas.clone();
+            if let Err(error) = tokio::task::spawn_blocking(move || replicas.remove_retained()).await {
+                tracing::error!("the replicas that were moved to other brokers were not removed: {error}");
+            }
+        }
+        tokio::time::sleep(pause).await;
+        pause = if status.knows_time() { EXCHANGE_INTERVAL } else { (pause * 5 / 4).min(EXCHANGE_INTERVAL) };
+    }
+}
+
+/// Logs the first finding of each cause, and the end of the last one.
+fn log_changes(logged: &mut Vec<Cause>, findings: &[Finding]) {
+    let had_any = !logged.is_empty();
+    logged.retain(|cause| findings.iter().any(|finding| finding.cause == *cause));
+    for Finding { cause, message } in findings {
+        if !logged.contains(cause) {
+            logged.push(*cause);
+            let command = if cause.needs_confirmation() { ", then run raftsman resume-deletion" } else { "" };
+            tracing::warn!("deletion is suspended: {message}{command}");
+        }
+    }
+    if had_any && logged.is_empty() {
+        tracing::info!("deletion is resumed");
+    }
+}
+
+/// Sends this broker's clock and suspensions to the active controller, and takes the cluster's.
+pub(crate) async fn exchange(state: &BrokerState, timeout: Duration) -> Result<(), String> {
+    let (status, sent) = (&state.deletion.status, Instant::now());
+    let reply = state.controller.check_deletion(status.suspensions(), timeout).await.map_err(|it| it.to_string())?;
+    // The time in the reply is wrong if this process was paused meanwhile.
+    if sent.elapsed() <= 2 * timeout {
+        status.take_reply(reply);
+    }
+    Ok(())
+}
+
+async fn store_changes(state: &Arc<BrokerState>) {
+    let mut has_failed = false;
+    loop {
+        match has_failed {
+            true => tokio::time::sleep(STORE_RETRY).await,
+            false => state.deletion.status.changed().await,
+        }
+        tokio::time::sleep(STORE_DELAY).await;
+        let stored = store_off_thread(state).await;
+        if let (Err(error), false) = (&stored, has_failed) {
+            tracing::warn!("cannot store the metadata position, trying again: {error}");
+        }
+        has_failed = stored.is_err();
+    }
+}
+
+/// Writes the position and the suspensions to the log directories that are online. Blocks.
+pub(crate) fn store(state: &BrokerState) -> Result<(), String> {
+    let online = state.replicas.directory_states().into_iter().filter(|directory| !directory.is_offline);
+    state.deletion.status.store(&Vec::from_iter(online.map(|directory| directory.path)))
+}
+
+async fn store_off_thread(state: &Arc<BrokerState>) -> Result<(), String> {
+    let state = Arc::clone(state);
+    tokio::task::spawn_blocking(move || store(&state)).await.map_err(|error| error.to_string())?
+}
+
+/// Confirms the suspensions of the whole cluster. Returns the findings from before.
+pub(crate) async fn confirm(state: &Arc<BrokerState>) -> Result<Vec<Finding>, String> {
+    let (deletion, unreachable) = (&state.deletion, |why| format!("no active controller responds: {why}"));
+    exchange(state, EXCHANGE_TIMEOUT).await.map_err(unreachable)?;
+    let findings = deletion.status.findings();
+    if !findings.iter().any(|finding| finding.cause.needs_confirmation()) {
+        return Ok(findings);
+    }
+    let markers = match &deletion.bucket {
+        Some(bucket) => bucket.marker_ids().await,
+        None => Vec::new(),
+    };
+    deletion.status.confirm_all(markers);
+    // A full disk must not prevent the confirmation that lets retention free it.
+    if let Err(error) = store_off_thread(state).await {
+        tracing::warn!("cannot store the confirmation yet: {error}");
+    }
+    exchange(state, EXCHANGE_TIMEOUT).await.map_err(unreachable)?;
+    Ok(findings)
+}

@@ -1,0 +1,309 @@
+use std::path::PathBuf;
+use std::time::{Duration, Instant, SystemTime};
+
+use parking_lot::{Mutex, RwLock};
+use raftsman_metadata::{Ancestry, CLOCK_SKEW_MAX_MS, MetadataImage, MetadataPosition, SuspensionCause, Suspensions};
+use raftsman_replica::DeletionGuard;
+use raftsman_rpc::controller::{CheckDeletionReply, ClockSkew, StoredPosition};
+use raftsman_rpc::{suspensions_from_pb, suspensions_to_pb};
+use raftsman_types::{BrokerId, WallTime};
+use tokio::sync::Notify;
+
+use super::stored;
+
+/// Why deletion is suspended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    Clock,
+    NewerLogs,
+    SecondWriter,
+}
+
+impl Cause {
+    pub const ALL: [Cause; 3] = [Cause::Clock, Cause::NewerLogs, Cause::SecondWriter];
+
+    /// Its name in metrics and responses.
+    pub fn name(self) -> &'static str {
+        match self {
+            Cause::Clock => "clock",
+            Cause::NewerLogs => "newer_logs",
+            Cause::SecondWriter => "second_writer",
+        }
+    }
+
+    pub fn needs_confirmation(self) -> bool {
+        self != Cause::Clock
+    }
+}
+
+/// A suspension on any node of the cluster. The message has the observation and the remedy.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Finding {
+    pub cause: Cause,
+    pub message: String,
+}
+
+/// Whether this broker may delete. Nothing is deleted until it has compared its logs with the
+/// metadata and its clock with the other nodes'.
+#[derive(Debug, Default)]
+pub struct DeletionStatus {
+    node_id: BrokerId,
+    state: RwLock<State>,
+    /// What the log directories have. Locked while they are written.
+    stored: Mutex<StoredPosition>,
+    changed: Notify,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// What the log directories had at startup. It is compared with the first image.
+    found: Vec<Result<StoredPosition, String>>,
+    /// The cluster ID and position of the last image.
+    applied: Option<(String, MetadataPosition)>,
+    suspensions: Suspensions,
+    /// The majority's time at some instant.
+    majority: Option<(WallTime, Instant)>,
+    skews: Vec<ClockSkew>,
+    /// From when on objects may be deleted. `None` until the object storage has been checked.
+    deletes_objects_from: Option<Instant>,
+}
+
+impl State {
+    fn majority_time(&self) -> Option<WallTime> {
+        let (time, at) = self.majority?;
+        Some(WallTime(time.0.saturating_add(i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX))))
+    }
+}
+
+fn is_near(one: WallTime, other: WallTime) -> bool {
+    one.0.abs_diff(other.0) <= CLOCK_SKEW_MAX_MS
+}
+
+impl DeletionStatus {
+    pub(super) fn load(node_id: BrokerId, log_dirs: &[PathBuf]) -> DeletionStatus {
+        let found = log_dirs.iter().filter_map(|directory| stored::read(directory).transpose()).collect();
+        DeletionStatus { node_id, state: RwLock::new(State { found, ..State::default() }), ..DeletionStatus::default() }
+    }
+
+    /// Takes each image before the replicas do. `find_newer_log` looks for evidence in the logs, and
+    /// is called for the first image only.
+    pub(crate) fn observe(&self, image: &MetadataImage, find_newer_log: impl FnOnce() -> Option<String>) {
+        let (Some(cluster_id), Some(position)) = (image.cluster_id.as_deref(), image.position()) else { return };
+        let is_first = self.state.read().applied.is_none();
+        let mut evidence = is_first.then(find_newer_log).flatten();
+        let mut state = self.state.write();
+        for found in std::mem::take(&mut state.found) {
+            match found {
+                Ok(stored) if stored.cluster_id == cluster_id => {
+                    state.suspensions.merge(suspensions_from_pb(&stored.suspensions));
+                    evidence =
+                        stored.position.and_then(|seen| lost_version(image, self.node_id, seen.into())).or(evidence);
+                }
+                Ok(_) => {}
+                Err(error) => {
+                    evidence = evidence.or(Some(format!("it cannot tell which metadata it last had: {error}")))
+                }
+            }
+        }
+        if let Some(evidence) = evidence {
+            let message = format!("the logs of broker {} are newer than the metadata: {evidence}", self.node_id);
+            state.suspensions.raise(rand::random(), SuspensionCause::NewerLogs, &message);
+        }
+        state.applied = Some((cluster_id.to_owned(), position));
+        self.changed.notify_one();
+    }
+
+    pub(super) fn suspensions(&self) -> Suspensions {
+        self.state.read().suspensions.clone()
+    }
+
+    /// Takes the active controller's reply. `None` stands for a controller of release 0.2.0, which
+    /// does not compare clocks.
+    pub(super) fn take_reply(&self, reply: Option<CheckDeletionReply>) {
+        let own = WallTime::from(SystemTime::now());
+        let reply = reply.unwrap_or(CheckDeletionReply { majority_time_ms: Some(own.0), ..Default::default() });
+        self.change_suspensions(|suspensions| suspensions.merge(suspensions_from_pb(&reply.suspensions)));
+        // While a new controller still waits for other nodes, the previous comparison holds.
+        if reply.majority_time_ms.is_some() || !reply.skews.is_empty() {
+            let mut state = self.state.write();
+            state.majority = reply.majority_time_ms.map(|ms| (WallTime(ms), Instant::now()));
+            state.skews = reply.skews;
+        }
+    }
+
+    pub(super) fn knows_time(&self) -> bool {
+        self.state.read().majority.is_some()
+    }
+
+    /// Raises a suspension, unless one is in effect for a second writer already.
+    pub(super) fn second_writer_found(&self, id: u64, message: &str) {
+        self.change_suspensions(|suspensions| {
+            if !suspensions.has(SuspensionCause::SecondWriter) {
+                suspensions.raise(id, SuspensionCause::SecondWriter, message);
+            }
+        });
+    }
+
+    /// Allows the deletion of objects after a delay. Only the first call has an effect.
+    pub(super) fn allow_deleting_objects(&self, after: Duration) {
+        self.state.write().deletes_objects_from.get_or_insert(Instant::now() + after);
+    }
+
+    pub(super) fn confirm_all(&self, marker_ids: Vec<u64>) {
+        self.change_suspensions(|suspensions| suspensions.confirm_all(marker_ids));
+    }
+
+    fn change_suspensions(&self, change: impl FnOnce(&mut Suspensions)) {
+        let mut state = self.state.write();
+        let before = state.suspensions.clone();
+        change(&mut state.suspensions);
+        if state.suspensions != before {
+            self.changed.notify_one();
+        }
+    }
+
+    /// Waits until there may be something to store.
+    pub(super) async fn changed(&self) {
+        self.changed.notified().await;
+    }
+
+    /// A position is stored together with the suspension that it has caused, so a crash loses neither.
+    pub(super) fn store(&self, directories: &[PathBuf]) -> Result<(), String> {
+        let mut stored = self.stored.lock();
+        let state = self.state.read();
+        let Some((cluster_id, position)) = state.applied.clone() else { return Ok(()) };
+        let suspensions = suspensions_to_pb(&state.suspensions);
+        drop(state);
+        let content = StoredPosition { cluster_id, position: Some(position.into()), suspensions };
+        if content != *stored {
+            let outcomes: Vec<_> = directories.iter().map(|directory| stored::write(directory, &content)).collect();
+            outcomes.into_iter().collect::<Result<(), _>>()?;
+            *stored = content;
+        }
+        Ok(())
+    }
+
+    /// The suspensions of all nodes, as of the last exchange with the active controller.
+    pub fn findings(&self) -> Vec<Finding> {
+        let state = self.state.read();
+        let clocks = state.skews.iter().map(|ClockSkew { node_id, ahead_ms }| {
+            let (seconds, side) = (ahead_ms.unsigned_abs() / 1000, if *ahead_ms > 0 { "ahead of" } else { "behind" });
+            let effect = match state.majority {
+                Some(_) => "the majority's, so this node deletes nothing. Correct its clock",
+                None => "the active controller's, and no majority agrees, so no node deletes. Correct the clocks",
+            };
+            Finding {
+                cause: Cause::Clock,
+                message: format!("the clock of node {node_id} is {seconds} s {side} {effect}"),
+            }
+        });
+        let others = state.suspensions.unconfirmed().map(|suspension| {
+            let (cause, remedy) = match suspension.cause {
+                SuspensionCause::NewerLogs => (Cause::NewerLogs, REMEDY_OF_NEWER_LOGS),
+                SuspensionCause::SecondWriter => (Cause::SecondWriter, REMEDY_OF_SECOND_WRITER),
+            };
+            Finding { cause, message: format!("{}. {remedy}", suspension.message) }
+        });
+        clocks.chain(others).collect()
+    }
+}
+
+const REMEDY_OF_NEWER_LOGS: &str =
+    "Repeat the changes of retention, compaction and replica assignments that the metadata has lost";
+const REMEDY_OF_SECOND_WRITER: &str =
+    "Make sure that only this cluster uses this remote.storage.url, and check its retention settings";
+
+/// Describes a position of the broker's previous run, unless the image's history contains it.
+fn lost_version(image: &MetadataImage, broker: BrokerId, seen: MetadataPosition) -> Option<String> {
+    // Below level 4 the image forgets activations, but this run still has to begin after that one.
+    let begins_later = image.broker_epoch(broker).is_none_or(|epoch| epoch.0.unsigned_abs() > seen.version);
+    (image.ancestry_of(seen) != Ancestry::Contained || !begins_later)
+        .then(|| format!("it had applied metadata version {}, which is not in the controllers' history", seen.version))
+}
+
+impl DeletionGuard for DeletionStatus {
+    fn may_delete(&self) -> bool {
+        let state = self.state.read();
+        state.applied.is_some()
+            && state.suspensions.unconfirmed().next().is_none()
+            && state.majority_time().is_some_and(|majority| is_near(majority, SystemTime::now().into()))
+    }
+
+    fn may_delete_objects(&self) -> bool {
+        self.may_delete() && self.state.read().deletes_objects_from.is_some_and(|from| from <= Instant::now())
+    }
+
+    fn is_metadata_outdated(&self) -> bool {
+        self.state.read().suspensions.has(SuspensionCause::NewerLogs)
+    }
+
+    fn trusted_time(&self, own: WallTime) -> WallTime {
+        self.state.read().majority_time().filter(|majority| !is_near(*majority, own)).unwrap_or(own)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_log::dir::POSITION_FILE;
+
+    use super::*;
+
+    const DAY_MS: i64 = 86_400_000;
+
+    /// Starts a broker on metadata of this version, whose controller has this epoch.
+    fn start(directories: &[PathBuf], version: u64, epoch: u64) -> DeletionStatus {
+        let (cluster_id, controller) = (Some("cluster".into()), Some((BrokerId(1), epoch)));
+        let status = DeletionStatus::load(BrokerId(1), directories);
+        status.take_reply(None);
+        assert!(!status.may_delete(), "before the first image");
+        status.observe(&MetadataImage { version, cluster_id, controller, ..MetadataImage::default() }, || None);
+        status.store(directories).unwrap();
+        status
+    }
+
+    #[test]
+    fn another_history_suspends_deletion_across_restarts_until_it_is_confirmed() {
+        for (version, epoch) in [(15, 1), (99, 12)] {
+            let directory = tempfile::tempdir().unwrap();
+            let directories = [directory.path().to_owned()];
+            assert!(start(&directories, 10, 1).may_delete() && start(&directories, 20, 1).may_delete());
+            assert!(!start(&directories, version, epoch).may_delete());
+            let status = start(&directories, 100, epoch);
+            assert!(status.is_metadata_outdated() && !status.may_delete());
+            status.confirm_all(Vec::new());
+            status.store(&directories).unwrap();
+            assert!(start(&directories, 101, epoch).may_delete());
+        }
+    }
+
+    #[test]
+    fn a_corrupt_file_and_an_offline_command_suspend_deletion() {
+        let causes: [fn(&[PathBuf]); 2] = [
+            |directories| std::fs::write(directories[0].join(POSITION_FILE), "corrupt").unwrap(),
+            |directories| stored::suspend_deletion(directories, "cluster", "why").unwrap(),
+        ];
+        for cause in causes {
+            let directory = tempfile::tempdir().unwrap();
+            let directories = [directory.path().to_owned()];
+            cause(&directories);
+            assert!(start(&directories, 10, 1).is_metadata_outdated());
+        }
+    }
+
+    #[test]
+    fn a_clock_has_to_be_near_the_last_known_majority() {
+        let (status, now) = (start(&[], 10, 1), WallTime::from(SystemTime::now()));
+        let skews = vec![ClockSkew { node_id: 2, ahead_ms: DAY_MS }];
+        for (majority_time_ms, skews, may_delete) in [
+            (None, Vec::new(), true),
+            (Some(now.0 - DAY_MS), Vec::new(), false),
+            (None, Vec::new(), false),
+            (Some(now.0), skews.clone(), true),
+            (None, skews, false),
+        ] {
+            status.take_reply(Some(CheckDeletionReply { majority_time_ms, skews, ..Default::default() }));
+            assert_eq!(status.may_delete(), may_delete, "{majority_time_ms:?}");
+            assert!(majority_time_ms.is_none_or(|ms| is_near(WallTime(ms), status.trusted_time(now))));
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! The format of the file with a broker's metadata position and the suspensions.
+
+use std::path::{Path, PathBuf};
+
+use prost::Message;
+use raftsman_log::dir::{POSITION_FILE, read_position_file, write_position_file};
+use raftsman_log::fs::RealFs;
+use raftsman_metadata::{SuspensionCause, Suspensions};
+use raftsman_records::crc32c;
+use raftsman_rpc::controller::StoredPosition;
+use raftsman_rpc::suspensions_to_pb;
+
+/// `Ok(None)` if the directory has no such file. A directory that cannot be read is reported as
+/// offline elsewhere, and its logs are not used.
+pub(super) fn read(directory: &Path) -> Result<Option<StoredPosition>, String> {
+    let bytes = match read_position_file(&RealFs::new(), directory) {
+        Ok(Some(bytes)) => bytes,
+        Err(error) if std::fs::read_dir(directory).is_ok() => return Err(error.to_string()),
+        _ => return Ok(None),
+    };
+    let body = bytes.split_first_chunk().filter(|(crc, body)| u32::from_be_bytes(**crc) == crc32c(body));
+    let stored = body.and_then(|(_, body)| StoredPosition::decode(body).ok()).filter(|it| !it.cluster_id.is_empty());
+    stored.map(Some).ok_or_else(|| format!("{} is corrupt", directory.join(POSITION_FILE).display()))
+}
+
+pub(super) fn write(directory: &Path, stored: &StoredPosition) -> Result<(), String> {
+    let body = stored.encode_to_vec();
+    let content = [&crc32c(&body).to_be_bytes()[..], &body].concat();
+    write_position_file(&RealFs::new(), directory, &content).map_err(|error| error.to_string())
+}
+
+/// Suspends deletion in the whole cluster, from the next start of a stopped broker until an operator
+/// confirms. `reason` says why the metadata may be older than the logs.
+///
+/// # Errors
+/// A log directory exists, but the file in it cannot be written.
+pub fn suspend_deletion(log_dirs: &[PathBuf], cluster_id: &str, reason: &str) -> Result<(), String> {
+    let mut raised = Suspensions::default();
+    raised.raise(rand::random(), SuspensionCause::NewerLogs, reason);
+    log_dirs.iter().filter(|directory| directory.is_dir()).try_for_each(|directory| {
+        // A corrupt file is replaced, because it would only cause the same suspension.
+        let stored = read(directory).ok().flatten().filter(|stored| stored.cluster_id == cluster_id);
+        let mut stored = stored.unwrap_or(StoredPosition { cluster_id: cluster_id.to_owned(), ..Default::default() });
+        stored.suspensions.extend(suspensions_to_pb(&raised));
+        write(directory, &stored)
+    })
+}

@@ -1,0 +1,279 @@
+//! The object storage behind a check for a second writer. [`WriterMarker`] has the rules.
+//!
+//! No object is written before this broker's marker, and none is deleted before a new listing of the
+//! markers. So a broker that has seen an object of a copy also sees the copy's marker.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use raftsman_metadata::{MetadataImage, SuspensionCause};
+use raftsman_records::crc32c;
+use raftsman_replica::{DeletionGuard, RemoteConfig};
+use raftsman_tiering::{Bucket, BucketError, BucketFuture, WriterMarker, WriterOrigin};
+use raftsman_types::IncarnationId;
+use tokio::sync::Mutex;
+
+use super::DeletionStatus;
+use crate::cluster::{BrokerStatus, MetadataCache};
+use crate::config::BrokerConfig;
+
+/// Markers are checked every `remote.log.manager.task.interval.ms`, within these limits.
+const INTERVAL_MIN: Duration = Duration::from_secs(1);
+const INTERVAL_MAX: Duration = Duration::from_secs(10);
+/// How long a confirmation waits for the list of markers.
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(super) struct GuardedBucket {
+    bucket: Arc<dyn Bucket>,
+    status: Arc<DeletionStatus>,
+    broker: Arc<BrokerStatus>,
+    metadata: MetadataCache,
+    interval: Duration,
+    session_timeout: Duration,
+    /// See [`WriterMarker::storage`].
+    storage: u32,
+    has_backups: bool,
+    is_marked: AtomicBool,
+    /// Locked during a check, so that concurrent deletions share the next one.
+    checks: Mutex<Checks>,
+}
+
+#[derive(Default)]
+struct Checks {
+    /// When the last check began, and its outcome.
+    last: Option<(Instant, Result<Checked, BucketError>)>,
+    /// The markers with this broker's ID in the first listing.
+    predecessors: Option<Vec<u64>>,
+    /// Since when each writer has been ahead of this broker's metadata.
+    ahead_since: BTreeMap<IncarnationId, Instant>,
+}
+
+#[derive(Clone)]
+struct Checked {
+    /// Whether every marker is known to be this cluster's.
+    is_sole_writer: bool,
+    /// Whether this broker's marker is stored. A full bucket rejects it, and only deletions free that.
+    marked: Result<(), BucketError>,
+}
+
+/// The markers of one listing, by what has to be done with them.
+#[derive(Default)]
+struct Sorted {
+    own: Vec<WriterMarker>,
+    obsolete: Vec<WriterMarker>,
+    foreign: Vec<WriterMarker>,
+    has_undecided: bool,
+}
+
+impl GuardedBucket {
+    pub fn new(
+        config: &BrokerConfig,
+        remote: &RemoteConfig,
+        status: &Arc<DeletionStatus>,
+        broker: &Arc<BrokerStatus>,
+        metadata: &MetadataCache,
+    ) -> GuardedBucket {
+        let identify = |path: &PathBuf| Some(format!("{} {}", path.metadata().ok()?.ino(), path.display()));
+        GuardedBucket {
+            bucket: Arc::clone(&remote.bucket),
+            status: Arc::clone(status),
+            broker: Arc::clone(broker),
+            metadata: metadata.clone(),
+            interval: remote.task_interval.clamp(INTERVAL_MIN, INTERVAL_MAX),
+            session_timeout: Duration::from_millis(config.session_timeout_ms),
+            storage: crc32c(config.log_dirs.iter().find_map(identify).unwrap_or_default().as_bytes()),
+            has_backups: remote.backup_interval.is_some(),
+            is_marked: AtomicBool::new(false),
+            checks: Mutex::default(),
+        }
+    }
+
+    pub async fn check_regularly(&self, is_in_contact: impl Fn() -> bool) {
+        loop {
+            let outcome = self.check(is_in_contact()).await.and_then(|checked| checked.marked);
+            // Uploads and backups report an outage.
+            if let Err(error) = &outcome {
+                tracing::debug!("cannot check the object storage for a second writer: {error}");
+            }
+            tokio::time::sleep(if outcome.is_ok() { self.interval } else { INTERVAL_MIN }).await;
+        }
+    }
+
+    /// The IDs of all markers, for a confirmation. Without them, a foreign marker has to be confirmed
+    /// again later.
+    pub async fn marker_ids(&self) -> Vec<u64> {
+        let cluster_id = self.broker.cluster_id().unwrap_or_default();
+        let listed = tokio::time::timeout(LIST_TIMEOUT, self.markers(&cluster_id)).await;
+        match listed.unwrap_or_else(|_| Err(BucketError::Failed("the listing timed out".to_owned()))) {
+            Ok(markers) => markers.iter().map(|marker| marker.id).collect(),
+            Err(error) => {
+                tracing::warn!("the confirmation does not cover the object storage: {error}");
+                Vec::new()
+            }
+        }
+    }
+
+    async fn markers(&self, cluster_id: &str) -> Result<Vec<WriterMarker>, BucketError> {
+        let keys = self.bucket.list(&WriterMarker::folder(cluster_id)).await?;
+        Ok(keys.iter().filter_map(|key| WriterMarker::parse(key)).collect())
+    }
+
+    /// The outcome of a check that began after this call. `is_current` says that this broker is known
+    /// to be in contact with the controllers.
+    async fn check(&self, is_current: bool) -> Result<Checked, BucketError> {
+        let requested = Instant::now();
+        let mut checks = self.checks.lock().await;
+        if let Some((_, outcome)) = checks.last.as_ref().filter(|(began, _)| *began > requested && !is_current) {
+            return outcome.clone();
+        }
+        let began = Instant::now();
+        let outcome = self.inspect(&mut checks, is_current).await;
+        checks.last = Some((began, outcome.clone()));
+        outcome
+    }
+
+    async fn inspect(&self, checks: &mut Checks, is_current: bool) -> Result<Checked, BucketError> {
+        let unregistered = || BucketError::Failed("this broker is not registered".to_owned());
+        let cluster_id = self.broker.cluster_id().ok_or_else(unregistered)?;
+        let markers = self.markers(&cluster_id).await?;
+        let image = self.metadata.received();
+        let next = self.next_marker(&image).ok_or_else(unregistered)?;
+        let with_own_id = markers.iter().filter(|marker| marker.broker == next.broker).map(|marker| marker.id);
+        let has_predecessor = !checks.predecessors.get_or_insert_with(|| with_own_id.collect()).is_empty();
+        let Sorted { mut own, mut obsolete, foreign, has_undecided } =
+            self.sort(markers, (&next, &image), checks, is_current);
+        if let Some(marker) = foreign.first() {
+            let message = format!(
+                "the object storage has a second writer: broker {} of another cluster with the same ID has written to \
+                 it, or this cluster was started from copies of its disks",
+                marker.broker
+            );
+            self.status.second_writer_found(marker.id, &message);
+        }
+        let next = WriterMarker { is_contested: !foreign.is_empty(), ..next };
+        let is_up_to_date = |own: &mut WriterMarker| {
+            own.is_contested == next.is_contested && (!is_current || own.position == next.position)
+        };
+        let is_needed = next.is_contested || self.has_backups || has_objects(&image);
+        let is_stored = !is_needed || own.extract_if(.., is_up_to_date).next().is_some();
+        let marked = if is_stored { Ok(()) } else { self.bucket.put(&next.key(&cluster_id), Vec::new()).await };
+        if marked.is_ok() {
+            self.is_marked.store(is_needed, Ordering::Release);
+            obsolete.append(&mut own);
+        }
+        // The predecessor may be the original of which this broker is a copy. It needs time to object.
+        let delay = if has_predecessor { 2 * self.interval + INTERVAL_MIN } else { Duration::ZERO };
+        self.status.allow_deleting_objects(delay);
+        if !obsolete.is_empty()
+            && let Err(error) =
+                self.bucket.delete(obsolete.iter().map(|marker| marker.key(&cluster_id)).collect()).await
+        {
+            tracing::debug!("obsolete writer markers stay until the next check: {error}");
+        }
+        Ok(Checked { is_sole_writer: foreign.is_empty() && !has_undecided, marked })
+    }
+
+    fn next_marker(&self, image: &MetadataImage) -> Option<WriterMarker> {
+        let own = image.broker(self.broker.node_id).filter(|own| own.incarnation == self.broker.incarnation)?;
+        let addresses = Vec::from_iter(own.listeners.iter().map(|it| format!("{}:{}", it.host, it.port)));
+        Some(WriterMarker {
+            address: crc32c(addresses.join(",").as_bytes()),
+            storage: self.storage,
+            id: rand::random(),
+            broker: own.id,
+            broker_epoch: own.broker_epoch,
+            incarnation: own.incarnation,
+            directory: *own.directories.first()?,
+            position: image.position()?,
+            is_contested: false,
+        })
+    }
+
+    fn sort(
+        &self,
+        markers: Vec<WriterMarker>,
+        (next, image): (&WriterMarker, &MetadataImage),
+        checks: &mut Checks,
+        is_current: bool,
+    ) -> Sorted {
+        let (mut sorted, suspensions) = (Sorted::default(), self.status.suspensions());
+        let ahead_since = std::mem::take(&mut checks.ahead_since);
+        for marker in markers {
+            let has_own_id = marker.broker == self.broker.node_id;
+            let is_predecessor = checks.predecessors.iter().flatten().any(|id| *id == marker.id);
+            match marker.origin(image) {
+                WriterOrigin::Registered if has_own_id => sorted.own.push(marker),
+                WriterOrigin::Registered => {}
+                // A writer that still runs stores another marker.
+                _ if suspensions.is_confirmed(marker.id) => sorted.obsolete.push(marker),
+                WriterOrigin::Earlier | WriterOrigin::Unrelated if !has_own_id => {}
+                WriterOrigin::Earlier if !next.is_copy_of(&marker) => sorted.obsolete.push(marker),
+                WriterOrigin::Unrelated if is_predecessor => sorted.obsolete.push(marker),
+                // Restored metadata explains the marker, and one confirmation covers both.
+                _ if suspensions.has(SuspensionCause::NewerLogs) && !marker.is_contested => sorted.has_undecided = true,
+                WriterOrigin::Ahead if !has_own_id => {
+                    let since = ahead_since.get(&marker.incarnation).copied().unwrap_or_else(Instant::now);
+                    checks.ahead_since.insert(marker.incarnation, since);
+                    // A broker in contact has everything that was committed one session ago.
+                    match is_current && since.elapsed() > 2 * self.session_timeout + self.interval {
+                        true => sorted.foreign.push(marker),
+                        false => sorted.has_undecided = true,
+                    }
+                }
+                _ => sorted.foreign.push(marker),
+            }
+        }
+        sorted
+    }
+}
+
+/// Whether the metadata refers to objects. It does before the first one is written.
+fn has_objects(image: &MetadataImage) -> bool {
+    !image.remote_logs.is_empty()
+        || !image.abandoned_folders.is_empty()
+        || image.deleted_topics.values().any(|deleted| !deleted.remote_logs.is_empty())
+}
+
+impl Bucket for GuardedBucket {
+    fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BucketFuture<'a, ()> {
+        Box::pin(async move {
+            if !self.is_marked.load(Ordering::Acquire) {
+                self.check(false).await?.marked?;
+            }
+            self.bucket.put(key, parts).await
+        })
+    }
+
+    fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> BucketFuture<'a, Bytes> {
+        self.bucket.get(key, range)
+    }
+
+    fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()> {
+        Box::pin(async move {
+            if keys.is_empty() {
+                return Ok(());
+            }
+            match self.check(false).await?.is_sole_writer && self.status.may_delete_objects() {
+                true => self.bucket.delete(keys).await,
+                false => Err(BucketError::Failed("deletion is suspended".to_owned())),
+            }
+        })
+    }
+
+    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
+        self.bucket.list(folder)
+    }
+}
+
+impl fmt::Debug for GuardedBucket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.bucket.fmt(f)
+    }
+}

@@ -1,0 +1,193 @@
+//! The active controller's part in suspending deletion: it compares the clocks of all nodes, and
+//! passes each broker's suspensions on to the others.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use raftsman_metadata::{CLOCK_SKEW_MAX_MS, MetadataImage, Suspensions, features};
+use raftsman_rpc::{controller as pb, suspensions_from_pb, suspensions_to_pb};
+use raftsman_types::{BrokerId, MonotonicTime, WallTime};
+
+/// How long the reading of a node's clock is used.
+const READING_LIFETIME: Duration = Duration::from_secs(7);
+/// How long a new leader waits for a majority of all nodes. After that, a majority of the running
+/// nodes is enough, so that dead brokers do not suspend retention forever.
+const PATIENCE: Duration = Duration::from_secs(300);
+
+/// What the nodes have reported since this controller began to lead.
+#[derive(Debug)]
+pub(super) struct DeletionMonitor {
+    node_id: BrokerId,
+    /// Each node's wall time minus this node's monotonic time, and when it was read.
+    offsets: BTreeMap<BrokerId, (i64, MonotonicTime)>,
+    /// The other voters that can report their clocks. `None` until they have been asked.
+    voters: Option<BTreeSet<BrokerId>>,
+    /// Until then, nodes that have not reported count against a majority.
+    waits_until: MonotonicTime,
+    clocks: Clocks,
+    /// `None` until a broker has reported.
+    suspensions: Option<Suspensions>,
+}
+
+/// The result of comparing clocks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Clocks {
+    /// Too few nodes have reported.
+    Unknown,
+    /// No majority agrees.
+    Split,
+    /// The offset of the majority's clocks.
+    Majority(i64),
+}
+
+/// `expected` is the number of nodes of which more than half have to agree.
+fn compare(mut offsets: Vec<i64>, expected: usize) -> Clocks {
+    offsets.sort_unstable();
+    let group_from = |first: usize| {
+        let rest = &offsets[first..];
+        &rest[..rest.partition_point(|offset| offset.abs_diff(rest[0]) <= CLOCK_SKEW_MAX_MS)]
+    };
+    match (0..offsets.len()).map(group_from).max_by_key(|group| group.len()) {
+        Some(group) if 2 * group.len() <= offsets.len() => Clocks::Split,
+        Some(group) if 2 * group.len() > expected => Clocks::Majority(group[group.len() / 2]),
+        _ => Clocks::Unknown,
+    }
+}
+
+fn millis(now: MonotonicTime) -> i64 {
+    i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
+}
+
+impl DeletionMonitor {
+    pub fn new(node_id: BrokerId, now: MonotonicTime) -> DeletionMonitor {
+        let (offsets, waits_until) = (BTreeMap::new(), now + PATIENCE);
+        DeletionMonitor { node_id, offsets, voters: None, waits_until, clocks: Clocks::Unknown, suspensions: None }
+    }
+
+    /// Takes the clocks of the other voters. `own` is this node's clock.
+    pub fn voters_surveyed(
+        &mut self,
+        (now, own): (MonotonicTime, WallTime),
+        image: &MetadataImage,
+        clocks: &BTreeMap<BrokerId, Option<WallTime>>,
+    ) {
+        self.voters = Some(clocks.keys().copied().collect());
+        self.update(now, own, image, clocks.iter().filter_map(|(id, time)| Some((*id, (*time)?))));
+    }
+
+    /// Takes a broker's clock and suspensions, and returns those of the cluster.
+    pub fn check(
+        &mut self,
+        (now, own): (MonotonicTime, WallTime),
+        image: &MetadataImage,
+        request: &pb::CheckDeletionRequest,
+    ) -> pb::CheckDeletionReply {
+        let sender = request.sender.iter().map(|sender| BrokerId(sender.broker_id));
+        let registered = sender.filter(|id| image.broker(*id).is_some());
+        self.update(now, own, image, registered.map(|id| (id, WallTime(request.wall_time_ms))));
+        let suspensions = self.suspensions.get_or_insert_default();
+        suspensions.merge(suspensions_from_pb(&request.suspensions));
+        let reference = match self.clocks {
+            Clocks::Unknown => None,
+            Clocks::Split => Some(own.0.saturating_sub(millis(now))),
+            Clocks::Majority(offset) => Some(offset),
+        };
+        let skews = self.offsets.iter().filter_map(|(id, (offset, _))| {
+            let ahead_ms = offset.saturating_sub(reference?);
+            (ahead_ms.unsigned_abs() > CLOCK_SKEW_MAX_MS).then_some(pb::ClockSkew { node_id: id.0, ahead_ms })
+        });
+        let (suspensions, skews) = (suspensions_to_pb(suspensions), skews.collect());
+        pb::CheckDeletionReply { suspensions, skews, majority_time_ms: self.majority_time(now).map(|time| time.0) }
+    }
+
+    fn update(
+        &mut self,
+        now: MonotonicTime,
+        own: WallTime,
+        image: &MetadataImage,
+        readings: impl Iterator<Item = (BrokerId, WallTime)>,
+    ) {
+        self.offsets.retain(|_, (_, read_at)| now.since(*read_at) < READING_LIFETIME);
+        for (id, time) in readings.chain([(self.node_id, own)]) {
+            self.offsets.insert(id, (time.0.saturating_sub(millis(now)), now));
+        }
+        let Some(voters) = &self.voters else { return };
+        let all = || reporting_brokers(image).chain(voters.iter().chain(self.offsets.keys()).copied());
+        let expected = if now < self.waits_until { BTreeSet::from_iter(all()).len() } else { 0 };
+        self.clocks = compare(self.offsets.values().map(|(offset, _)| *offset).collect(), expected);
+        // Before the replay of the log, the brokers are not known.
+        if matches!(self.clocks, Clocks::Majority(_)) && self.suspensions.is_some() {
+            self.waits_until = now;
+        }
+    }
+
+    fn majority_time(&self, now: MonotonicTime) -> Option<WallTime> {
+        let Clocks::Majority(offset) = self.clocks else { return None };
+        Some(WallTime(offset.saturating_add(millis(now))))
+    }
+
+    /// This node's time, or the majority's if the two are far apart. A wrong time in the metadata
+    /// would make a deleted topic expire early once the clock is corrected.
+    pub fn trusted_time(&self, (now, own): (MonotonicTime, WallTime)) -> WallTime {
+        self.majority_time(now).filter(|majority| majority.0.abs_diff(own.0) > CLOCK_SKEW_MAX_MS).unwrap_or(own)
+    }
+
+    /// Whether deleted topics and delegation tokens may expire. Only brokers store suspensions, so
+    /// one of them has to report first.
+    pub fn may_expire(&self, (now, own): (MonotonicTime, WallTime), image: &MetadataImage) -> bool {
+        let is_clear = match &self.suspensions {
+            Some(suspensions) => suspensions.unconfirmed().next().is_none(),
+            None => reporting_brokers(image).next().is_none(),
+        };
+        is_clear && self.majority_time(now).is_some_and(|majority| majority.0.abs_diff(own.0) <= CLOCK_SKEW_MAX_MS)
+    }
+}
+
+/// The registered brokers whose release sends `CheckDeletion`.
+fn reporting_brokers(image: &MetadataImage) -> impl Iterator<Item = BrokerId> {
+    let brokers = image.brokers.values();
+    brokers
+        .filter(|it| features::levels(&it.features, features::RAFTSMAN_METADATA_VERSION).contains(&4))
+        .map(|it| it.id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DAY: i64 = 86_400_000;
+
+    #[test]
+    fn more_than_half_of_the_clocks_have_to_agree() {
+        for (offsets, expected, clocks) in [
+            (&[DAY][..], 1, Clocks::Majority(DAY)),
+            (&[DAY], 3, Clocks::Unknown),
+            (&[DAY], 0, Clocks::Majority(DAY)),
+            (&[0, DAY], 0, Clocks::Split),
+            (&[0, DAY, 5], 3, Clocks::Majority(5)),
+            (&[0, -DAY, DAY], 3, Clocks::Split),
+            (&[DAY, DAY, 0], 5, Clocks::Unknown),
+            (&[DAY, DAY, 0, 1, 2], 5, Clocks::Majority(1)),
+            (&[i64::MIN, i64::MAX, 0, 1, 300_000], 5, Clocks::Majority(1)),
+        ] {
+            assert_eq!(compare(offsets.to_vec(), expected), clocks, "{offsets:?} of {expected}");
+        }
+    }
+
+    #[test]
+    fn a_leader_with_a_wrong_clock_expires_nothing_until_it_is_corrected() {
+        let (image, now) = (MetadataImage::default(), MonotonicTime::from_millis(10));
+        let (right, wrong) = ((now, WallTime(DAY)), (now, WallTime(30 * DAY)));
+        let mut monitor = DeletionMonitor::new(BrokerId(1), now);
+        let request = pb::CheckDeletionRequest::default();
+        assert_eq!(monitor.check(wrong, &image, &request).majority_time_ms, None, "the voters were not asked yet");
+        let voters = [(BrokerId(2), Some(right.1)), (BrokerId(3), Some(right.1))].into();
+        monitor.voters_surveyed(wrong, &image, &voters);
+        assert_eq!(monitor.check(wrong, &image, &request).skews, [pb::ClockSkew { node_id: 1, ahead_ms: 29 * DAY }]);
+        assert_eq!((monitor.may_expire(wrong, &image), monitor.trusted_time(wrong)), (false, right.1));
+        assert!(monitor.may_expire(right, &image));
+        let suspensions = vec![pb::Suspension { id: 1, message: Some("why".to_owned()), is_second_writer: false }];
+        monitor.check(right, &image, &pb::CheckDeletionRequest { suspensions, ..request });
+        assert!(!monitor.may_expire(right, &image));
+    }
+}

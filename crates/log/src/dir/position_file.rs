@@ -1,0 +1,27 @@
+//! The file in which a broker records the last metadata that it has applied. This crate does not
+//! interpret its content.
+
+use std::path::Path;
+
+use crate::atomic_file::{read_small, write_atomically};
+use crate::error::StorageError;
+use crate::fs::FileSystem;
+
+/// The name of the file in a log directory.
+pub const POSITION_FILE: &str = "raftsman-metadata-position";
+
+/// Reads the file, if the directory has one.
+///
+/// # Errors
+/// Storage.
+pub fn read_position_file(fs: &dyn FileSystem, directory: &Path) -> Result<Option<Vec<u8>>, StorageError> {
+    read_small(fs, &directory.join(POSITION_FILE))
+}
+
+/// Replaces the file atomically and durably.
+///
+/// # Errors
+/// Storage. The previous content stays.
+pub fn write_position_file(fs: &dyn FileSystem, directory: &Path, content: &[u8]) -> Result<(), StorageError> {
+    write_atomically(fs, &directory.join(POSITION_FILE), content)
+}

@@ -1,0 +1,125 @@
+//! Tells two histories of the metadata apart. Versions alone cannot: metadata that was restored from
+//! a copy counts through the same versions again. Each such history begins with a controller's
+//! activation, so a version and the activation before it identify a state, as an offset and a leader
+//! epoch do in a partition.
+
+use raftsman_types::{BrokerId, WallTime};
+
+use crate::MetadataImage;
+use crate::features::RAFTSMAN_METADATA_VERSION;
+
+/// The number of activations that an image remembers.
+const ACTIVATIONS_MAX: usize = 1000;
+
+/// A controller became active.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Activation {
+    pub controller: BrokerId,
+    /// The version that the activation created.
+    pub epoch: u64,
+    /// Distinguishes activations with the same epoch. `None` below level 4.
+    pub time: Option<WallTime>,
+}
+
+/// A version in one history of the metadata.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MetadataPosition {
+    pub version: u64,
+    /// The last activation up to that version.
+    pub activation: Activation,
+}
+
+/// Where a [`MetadataPosition`] is, relative to an image.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ancestry {
+    /// In the image's history, as far as the image remembers it.
+    Contained,
+    /// The image has not reached that version. The histories agree so far.
+    Ahead,
+    /// In another history.
+    Diverged,
+}
+
+impl MetadataImage {
+    /// Whether activations have a time, and are remembered.
+    pub fn remembers_activations(&self) -> bool {
+        self.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
+    }
+
+    pub(crate) fn remember_activation(&mut self, activation: Activation) {
+        if self.remembers_activations() {
+            self.activations.push_back(activation);
+            if self.activations.len() > ACTIVATIONS_MAX {
+                self.activations.pop_front();
+            }
+        }
+    }
+
+    /// `None` before the first activation.
+    pub fn position(&self) -> Option<MetadataPosition> {
+        Some(MetadataPosition { version: self.version, activation: self.activation_at(self.version)? })
+    }
+
+    /// Compares a position with this image's history.
+    pub fn ancestry_of(&self, position: MetadataPosition) -> Ancestry {
+        let common = position.version.min(self.version);
+        let own = self.activation_at(common).filter(|_| common >= position.activation.epoch);
+        match own {
+            Some(own) if own != position.activation => Ancestry::Diverged,
+            _ if position.version > self.version => Ancestry::Ahead,
+            _ => Ancestry::Contained,
+        }
+    }
+
+    fn activation_at(&self, version: u64) -> Option<Activation> {
+        let latest = self.controller.map(|(controller, epoch)| Activation { controller, epoch, time: None });
+        self.activations.iter().rev().copied().chain(latest).find(|activation| activation.epoch <= version)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Ancestry::{Ahead, Contained, Diverged};
+    use super::*;
+    use crate::{MetadataEntry, MetadataRecord};
+
+    /// A letter is an activation of controller 1 at a time of its own, and a dot is any other entry.
+    fn image(level: i16, entries: &str) -> MetadataImage {
+        let set_level = MetadataRecord::SetFeatureLevel { name: RAFTSMAN_METADATA_VERSION.into(), level };
+        let mut image = MetadataImage::default();
+        for entry in entries.bytes() {
+            let time = image.remembers_activations().then_some(WallTime(entry.into()));
+            let activate = MetadataRecord::Activate { controller: BrokerId(1), epoch: None, time };
+            let record = if entry == b'.' { set_level.clone() } else { activate };
+            image.replay(&MetadataEntry { base_version: image.version, records: vec![record] });
+        }
+        assert_eq!(MetadataImage::from_snapshot(image.version, image.to_records()), image);
+        image
+    }
+
+    #[test]
+    fn another_history_is_recognized_at_any_version() {
+        for (seen, present, at_level_4, at_level_3) in [
+            ("a..", "a..", Contained, Contained),
+            ("a..b.", "a..b..c.d", Contained, Contained),
+            ("a..b..", "a..b.", Ahead, Ahead),
+            ("a..b..", "a.", Ahead, Ahead),
+            ("a.....", "a..x", Diverged, Diverged),
+            ("a.....", "a..x......", Diverged, Diverged),
+            ("a...b.", "a..x......", Diverged, Diverged),
+            ("a..b..", "a..x", Diverged, Ahead),
+            ("a..b..", "a..x......", Diverged, Contained),
+            ("a.....", "a..x.....y.", Diverged, Contained),
+        ] {
+            let ancestry = |level| image(level, present).ancestry_of(image(level, seen).position().unwrap());
+            assert_eq!((ancestry(4), ancestry(3)), (at_level_4, at_level_3), "{seen} in {present}");
+        }
+    }
+
+    #[test]
+    fn a_forgotten_activation_raises_no_alarm() {
+        let present = image(4, &format!("a.b.{}", "c".repeat(ACTIVATIONS_MAX)));
+        assert_eq!(present.activations.len(), ACTIVATIONS_MAX);
+        assert_eq!(present.ancestry_of(image(4, "a.b.").position().unwrap()), Contained);
+    }
+}

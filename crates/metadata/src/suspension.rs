@@ -1,0 +1,102 @@
+//! The reasons for which deletion is suspended until an operator confirms.
+//!
+//! They are not in the metadata log, because one of them is that this log cannot be trusted. Brokers
+//! store them and exchange them through the active controller. Merging is commutative and a
+//! confirmation wins, so all nodes end up with the same set.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The largest difference from the majority's clock at which a node still deletes.
+pub const CLOCK_SKEW_MAX_MS: u64 = 300_000;
+
+/// Beyond this number, confirmations are forgotten.
+const ENTRIES_MAX: usize = 4096;
+
+/// The kind of a [`Suspension`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SuspensionCause {
+    /// A broker's logs are newer than the metadata.
+    NewerLogs,
+    /// A copy of the cluster writes to the same object storage.
+    SecondWriter,
+}
+
+/// A reason not to delete.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Suspension {
+    pub cause: SuspensionCause,
+    /// What was observed, for the operator.
+    pub message: Arc<str>,
+}
+
+/// Suspensions by a random ID. Of a confirmed one, only the ID is kept.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Suspensions(pub BTreeMap<u64, Option<Suspension>>);
+
+impl Suspensions {
+    /// Adds a suspension, unless its ID is known.
+    pub fn raise(&mut self, id: u64, cause: SuspensionCause, message: &str) {
+        self.0.entry(id).or_insert_with(|| Some(Suspension { cause, message: message.into() }));
+    }
+
+    /// Confirms all suspensions, and those that may yet be raised with one of these IDs.
+    pub fn confirm_all(&mut self, further_ids: impl IntoIterator<Item = u64>) {
+        self.0.values_mut().for_each(|suspension| *suspension = None);
+        self.0.extend(further_ids.into_iter().map(|id| (id, None)));
+    }
+
+    /// Adds another node's suspensions and confirmations.
+    pub fn merge(&mut self, other: Suspensions) {
+        for (id, theirs) in other.0 {
+            let is_confirmed = theirs.is_none();
+            self.0.entry(id).or_insert(theirs).take_if(|_| is_confirmed);
+        }
+        let excess = self.0.len().saturating_sub(ENTRIES_MAX);
+        self.0.extract_if(.., |_, suspension| suspension.is_none()).take(excess).for_each(drop);
+    }
+
+    /// The suspensions that are in effect.
+    pub fn unconfirmed(&self) -> impl Iterator<Item = &Suspension> {
+        self.0.values().flatten()
+    }
+
+    /// Whether a suspension with this cause is in effect.
+    pub fn has(&self, cause: SuspensionCause) -> bool {
+        self.unconfirmed().any(|suspension| suspension.cause == cause)
+    }
+
+    /// Whether an operator has confirmed this ID.
+    pub fn is_confirmed(&self, id: u64) -> bool {
+        self.0.get(&id).is_some_and(Option::is_none)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SuspensionCause::{NewerLogs, SecondWriter};
+    use super::*;
+
+    #[test]
+    fn a_confirmation_wins_in_either_order_and_covers_no_later_suspension() {
+        let mut absent = Suspensions::default();
+        absent.raise(1, NewerLogs, "confirmed meanwhile");
+        let mut confirming = absent.clone();
+        confirming.confirm_all([2]);
+        absent.raise(2, NewerLogs, "confirmed in advance");
+        absent.raise(3, SecondWriter, "new");
+        for (mut ours, theirs) in [(absent.clone(), confirming.clone()), (confirming, absent)] {
+            ours.merge(theirs);
+            assert_eq!((ours.has(NewerLogs), ours.has(SecondWriter), ours.is_confirmed(1)), (false, true, true));
+        }
+    }
+
+    #[test]
+    fn only_confirmations_are_forgotten() {
+        let (mut ours, mut theirs) = (Suspensions::default(), Suspensions::default());
+        ours.raise(0, NewerLogs, "kept");
+        theirs.confirm_all(1..5000);
+        ours.merge(theirs);
+        assert_eq!((ours.0.len(), ours.has(NewerLogs)), (ENTRIES_MAX, true));
+    }
+}
