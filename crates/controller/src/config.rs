@@ -34,6 +34,8 @@ pub struct ControllerConfig {
     /// Evidence, in words, that this node was in a cluster before this start. If there is any and
     /// the metadata log is empty, the node may only join a cluster, not help to form one.
     pub earlier_life: Option<String>,
+    /// The node's properties file, for the commands that messages suggest.
+    pub settings_file: Option<PathBuf>,
     pub session_timeout_ms: u64,
     /// The cluster's settings in this node's file.
     pub defaults: ClusterSettings,

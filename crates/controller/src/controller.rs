@@ -238,7 +238,8 @@ impl RaftThread {
         tasks.spawn(boxed(quorum.clone().measure_distances(heartbeat)));
         tasks.spawn(boxed(quorum.clone().elect_after_lost_leadership()));
         tasks.spawn(boxed(quorum.clone().maintain_membership()));
-        tasks.spawn(boxed(quorum.clone().detect_other_clusters()));
+        tasks.spawn(boxed(quorum.clone().keep_verifying()));
+        tasks.spawn(boxed(quorum.clone().keep_acknowledgements()));
         tasks.spawn(boxed(quorum.clone().log_while_leaderless()));
         tasks.spawn(boxed(quorum.clone().snapshot_by_size(self.config.raft.snapshot_after_bytes)));
         tasks.spawn(boxed(quorum.clone().become_member(self.config.cluster_id.clone())));

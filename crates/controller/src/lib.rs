@@ -14,6 +14,9 @@
 //! - Another member at the leader's address proves that the leader is dead, if this node was
 //!   connected to that leader before. A controller that restarts with an empty disk responds, but
 //!   as a new member.
+//! - openraft assumes that no member loses an entry or a vote. It asserts that in debug builds, and
+//!   combines different histories otherwise. Every request therefore passes `quorum/verification.rs`
+//!   first, and no controller starts as a leader.
 //! - Connections from other nodes run on Raft's thread. Decisions and Kafka clients run on other
 //!   threads, so that they never delay a vote.
 //! - A large AppendEntries request continues past its deadline, the heartbeat interval of 100 ms:
@@ -46,4 +49,4 @@ pub use config::{ControllerConfig, KafkaClients, ListenerLimits, RaftTimings, Se
 pub use controller::{Controller, ControllerHandle, StartError};
 pub use health::ControllerHealth;
 pub use metrics::{ClusterMeasures, ControllerMeasures, ControllerMetrics};
-pub use raft::{LastState, METADATA_FOLDERS, QuorumNode, RaftMeasures, StoppedController};
+pub use raft::{LastState, METADATA_FOLDERS, QuorumNode, RaftMeasures, RunningController, StoppedController};

@@ -49,6 +49,11 @@ impl ControllerMetrics {
         Some(self.quorum.upgrade()?.current_image())
     }
 
+    /// Why the controller does not vote although the quorum counts on it.
+    pub fn why_not_voting(&self) -> Option<&'static str> {
+        self.quorum.upgrade().map_or(Some("it has stopped"), |quorum| quorum.why_not_voting())
+    }
+
     /// `None` once the controller has stopped.
     pub async fn measure(&self) -> Option<ControllerMeasures> {
         let quorum = self.quorum.upgrade()?;

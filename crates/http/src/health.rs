@@ -1,7 +1,7 @@
 //! Liveness and readiness endpoints of `health.listener`. `GET /health` returns 200 once the node
 //! has started, until it fails; otherwise 503. `GET /serving` returns 200 while clients may be sent
-//! to the node, and `GET /ready` if its replicas have also caught up since startup, so that a
-//! rolling update may continue. `GET /metrics` returns the metrics.
+//! to the node, and `GET /ready` if its replicas have also caught up since startup and its controller
+//! votes, so that a rolling update may continue. `GET /metrics` returns the metrics.
 //!
 //! A node with a full disk stays ready: it still serves everything but Produce, and taking it out
 //! of service would not help anybody.
@@ -60,22 +60,23 @@ pub(crate) async fn health(State(node): State<NodeHandles>) -> (StatusCode, Stri
 }
 
 pub(crate) async fn serving(State(node): State<NodeHandles>) -> (StatusCode, String) {
-    readiness(&node, Some(0))
+    readiness(&node, Some(0), None)
 }
 
 pub(crate) async fn ready(State(node): State<NodeHandles>) -> (StatusCode, String) {
     let catching_up = node.measured.broker.as_ref().map_or(Some(0), |broker| broker.replicas.catching_up());
-    readiness(&node, catching_up)
+    readiness(&node, catching_up, node.measured.controller.as_ref().and_then(|it| it.why_not_voting()))
 }
 
 /// `catching_up` is the number of replicas to wait for; `None` if that is not known yet.
-fn readiness(node: &NodeHandles, catching_up: Option<usize>) -> (StatusCode, String) {
+fn readiness(node: &NodeHandles, catching_up: Option<usize>, not_voting: Option<&str>) -> (StatusCode, String) {
     let broker = node.measured.broker.as_ref().map(|broker| broker.broker_status.snapshot());
-    let reason = match (why_not_ready(&node.status.borrow(), broker.as_ref()), catching_up) {
-        (Some(reason), _) => reason.to_owned(),
-        (None, None) => "the node is starting".to_owned(),
-        (None, Some(0)) => return (StatusCode::OK, "ready\n".to_owned()),
-        (None, Some(replicas)) => format!("{replicas} of its replicas are still catching up"),
+    let reason = match (why_not_ready(&node.status.borrow(), broker.as_ref()), catching_up, not_voting) {
+        (Some(reason), ..) => reason.to_owned(),
+        (None, _, Some(reason)) => format!("the controller does not vote: {reason}"),
+        (None, None, None) => "the node is starting".to_owned(),
+        (None, Some(0), None) => return (StatusCode::OK, "ready\n".to_owned()),
+        (None, Some(replicas), None) => format!("{replicas} of its replicas are still catching up"),
     };
     (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reason}\n"))
 }

@@ -6,7 +6,7 @@ use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_unti
 
 use super::{TOPIC, create_topic, produce_much, run, run_commands_of, set_rate, stop, wait_for_output};
 
-fn start_with_probes() -> (ProcessCluster, Vec<SocketAddr>) {
+pub(super) fn start_with_probes() -> (ProcessCluster, Vec<SocketAddr>) {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::default());
     let probes: Vec<SocketAddr> = cluster.nodes.iter().map(|node| node.free_address()).collect();
     for (node, probe) in cluster.nodes.iter_mut().zip(&probes) {
@@ -17,7 +17,7 @@ fn start_with_probes() -> (ProcessCluster, Vec<SocketAddr>) {
 }
 
 #[track_caller]
-fn wait_for_answer(probe: SocketAddr, path: &str, text: &str) {
+pub(super) fn wait_for_answer(probe: SocketAddr, path: &str, text: &str) {
     wait_until(&format!("{path} to say {text}"), PATIENCE, || {
         let response = http::Request::get(path).send(probe);
         response.head.contains(text) || response.body.contains(text)

@@ -1,5 +1,5 @@
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use raftsman_settings::listener::{self, NodeKey};
 use raftsman_settings::syntax::encoding::is_invisible;
@@ -18,6 +18,10 @@ use super::source::{Source, Warning};
 /// The end of all keys that hold users and passwords.
 pub const JAAS: &str = node::SASL_JAAS_CONFIG.name();
 
+/// Static client quotas of Kafka up to 2.8, with the dynamic quotas that replace them.
+const LEGACY_QUOTAS: [(&str, &str); 2] =
+    [("quota.producer.default", "producer_byte_rate"), ("quota.consumer.default", "consumer_byte_rate")];
+
 /// The keys that were set, each with its value and where it was set. Each value has been checked
 /// against the table of settings in `raftsman_settings`.
 #[derive(Debug, Clone, Default)]
@@ -26,7 +30,7 @@ pub struct Settings {
     /// The values with placeholders, as they were written. Messages show these.
     unresolved: BTreeMap<String, String>,
     java_options: JavaOptions,
-    has_file: bool,
+    file: Option<PathBuf>,
 }
 
 impl Settings {
@@ -42,7 +46,8 @@ impl Settings {
     ) -> Result<(Settings, Vec<Warning>), ConfigError> {
         let env: Variables = env.collect();
         let java_options = JavaOptions::read(&env);
-        let mut settings = Settings { has_file: path.is_some(), java_options, ..Settings::default() };
+        let file = path.map(|path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned()));
+        let mut settings = Settings { file, java_options, ..Settings::default() };
         if let Some(path) = path {
             settings.read_file(path)?;
         }
@@ -98,6 +103,14 @@ impl Settings {
         settings
     }
 
+    /// Replaces the value of a setting that the node reports and users do not set.
+    pub(crate) fn report(&mut self, setting: Setting<List>, values: &[String]) {
+        self.given.remove(setting.name());
+        if !values.is_empty() {
+            self.set(setting.name().to_owned(), &values.join(","), Source::Default);
+        }
+    }
+
     /// Unknown keys are ignored, and so are their placeholders.
     fn resolve(&mut self, variables: &Variables) -> Result<(), ConfigError> {
         let providers = Providers::new(self.given.iter().map(|(key, (value, _))| (key, value)), variables);
@@ -151,7 +164,7 @@ impl Settings {
 
     fn warnings(&self) -> Vec<Warning> {
         let mut warnings = Vec::new();
-        if self.has_file && self.given.is_empty() {
+        if self.has_file() && self.given.is_empty() {
             let message = "the file sets nothing, and neither do variables or flags: all settings have their defaults";
             warnings.push(Warning::Assumed(message.to_owned()));
         }
@@ -161,6 +174,7 @@ impl Settings {
                 // `ServerConfig` warns of listeners' keys, and once of all ZooKeeper keys.
                 None if ConfigKey::is_of_listener(&key) || key.starts_with("zookeeper.") => {}
                 None if is_of_provider(&key) || listener::without_mechanism(&key) == JAAS => {}
+                None if LEGACY_QUOTAS.iter().any(|(legacy, _)| *legacy == key) => {}
                 None => {
                     let similar = ConfigKey::similar_to(&key);
                     warnings.push(Warning::UnknownKey { key, from, similar });
@@ -173,6 +187,15 @@ impl Settings {
                 }
                 Some(known) => warnings.extend(ignored_by_topics(known, value, &from)),
             }
+        }
+        for (key, quota) in LEGACY_QUOTAS {
+            warnings.extend(self.given.get(key).map(|(value, from)| {
+                Warning::Assumed(format!(
+                    "{key} ({from}) is ignored, as in Kafka since 3.0, and limits no client: run kafka-configs \
+                     --bootstrap-server HOST:PORT --alter --entity-type clients --entity-default --add-config \
+                     {quota}={value}"
+                ))
+            }));
         }
         warnings
     }
@@ -220,7 +243,12 @@ impl Settings {
     }
 
     pub fn has_file(&self) -> bool {
-        self.has_file
+        self.file.is_some()
+    }
+
+    /// The absolute path of the properties file.
+    pub fn file(&self) -> Option<&Path> {
+        self.file.as_deref()
     }
 
     /// Whether the key was set to a value that is not empty.

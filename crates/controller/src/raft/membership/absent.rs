@@ -1,42 +1,31 @@
 //! Finds configured controllers that have not joined this cluster, or that belong to another one.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_types::{BrokerId, WaitLog};
-use tokio::time::{Instant, sleep};
 
 use super::wait_reason::name;
+use crate::raft::quorum::description::Description;
 use crate::raft::quorum::{Quorum, QuorumState};
-
-const CHECK_INTERVAL: Duration = Duration::from_secs(2);
-const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Quorum {
     /// Logs an error while a configured controller belongs to another cluster. Both clusters keep
     /// running, because only the operator knows which one has the data that matters.
-    pub async fn detect_other_clusters(self: Arc<Quorum>) {
-        let (mut log, started) = (WaitLog::repeating(Duration::ZERO, LOG_INTERVAL), Instant::now());
-        if self.address_book.seeds().len() < 2 {
-            return;
-        }
-        loop {
-            sleep(CHECK_INTERVAL).await;
-            let Some(own) = self.feed.image().cluster_id else { continue };
-            let mut others = self.describe_seeds().await;
-            others.retain(|other| other.is_member() && other.cluster_id.as_deref() != Some(&*own));
-            *self.in_other_clusters.lock() = others.iter().map(|it| (it.node.node_id, it.address.clone())).collect();
-            let named: Vec<String> = others
-                .iter()
-                .map(|other| format!("{} to cluster {}", name(other), other.cluster_id.as_deref().unwrap_or_default()))
-                .collect();
-            if let Some(named) = log.due((!named.is_empty()).then(|| named.join(", ")), started.elapsed()) {
-                tracing::error!(
-                    "cluster IDs differ: this node belongs to cluster {own}, {named}. The clusters share no topics or \
-                     records. Check the controller addresses, and see \"Two clusters\" in docs/quorum-changes.md"
-                );
-            }
+    pub(super) fn detect_other_clusters(&self, answers: &[Description], log: &mut WaitLog, elapsed: Duration) {
+        let Some(own) = self.feed.image().cluster_id else { return };
+        let seeds = self.address_book.seeds();
+        let is_foreign = |other: &&Description| other.is_member() && other.cluster_id.as_deref() != Some(&*own);
+        let others = answers.iter().filter(|other| seeds.contains(&other.address)).filter(is_foreign);
+        *self.in_other_clusters.lock() = others.clone().map(|it| (it.node.node_id, it.address.clone())).collect();
+        let named: Vec<String> = others
+            .map(|other| format!("{} to cluster {}", name(other), other.cluster_id.as_deref().unwrap_or_default()))
+            .collect();
+        if let Some(named) = log.due((!named.is_empty()).then(|| named.join(", ")), elapsed) {
+            tracing::error!(
+                "cluster IDs differ: this node belongs to cluster {own}, {named}. The clusters share no topics or \
+                 records. Check the controller addresses, and see \"Two clusters\" in docs/quorum-changes.md"
+            );
         }
     }
 

@@ -46,6 +46,7 @@ impl Quorum {
         let metrics = self.metrics().borrow().clone();
         let membership = metrics.membership_config.membership();
         if metrics.state != ServerState::Leader {
+            self.address_book.note_reported(membership.get_node(&raft_id), &node);
             let leader = metrics.current_leader.and_then(|id| Some((id, membership.get_node(&id)?.clone())));
             return JoinOutcome::NotLeader(leader);
         }
@@ -54,7 +55,16 @@ impl Quorum {
             Some(known) if (known.node_id, known.directory_id) != (node.node_id, node.directory_id) => {
                 return JoinOutcome::Refused(format!("member {raft_id} belongs to another node"));
             }
-            Some(_) => ChangeMembers::SetNodes(BTreeMap::from([(raft_id, node)])),
+            Some(known) => {
+                if let Some(address) = self.original_of(raft_id, known, &node).await {
+                    return JoinOutcome::Refused(format!(
+                        "this node is a copy of node {} at {address}, which is running: stop that node first, or give \
+                         this one a unique node.id and empty data directories",
+                        node.node_id
+                    ));
+                }
+                ChangeMembers::SetNodes(BTreeMap::from([(raft_id, node)]))
+            }
             None => {
                 if let Some(taken) = self.node_id_in_use(membership, &node).await {
                     return JoinOutcome::Refused(taken);
@@ -84,12 +94,24 @@ impl Quorum {
         if self.change(change, false).await { JoinOutcome::Joined } else { JoinOutcome::NotLeader(None) }
     }
 
+    /// The address of a member that still runs, although another process reports that it has moved.
+    async fn original_of(&self, raft_id: RaftId, known: &QuorumNode, moved: &QuorumNode) -> Option<String> {
+        if raft_id == self.identity.raft_id() && moved == self.address_book.own() {
+            return None;
+        }
+        let answers = self.describe(self.all_addresses_of([known])).await;
+        answers.into_iter().find(|it| it.raft_id == raft_id && it.node != *moved).map(|original| original.address)
+    }
+
     /// Refuses a joining controller that cannot replay the log or does not answer at its own
     /// address. As a member it would count, but never receive anything.
     async fn refusal_of(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
-        let addresses = self.address_book.addresses_of(node);
-        let answers = self.describe(addresses.iter().map(|(host, port)| format_address(host, *port))).await;
+        let answers = self.describe(self.all_addresses_of([node])).await;
         if let Some(joiner) = answers.iter().find(|answer| answer.raft_id == raft_id) {
+            if !joiner.pristine && joiner.log.reformed_at_ms < self.identity.reformed_at_ms() {
+                let reason = "the quorum was re-formed without this controller: move its __cluster_metadata-0 away";
+                return Some(JoinOutcome::Refused(reason.to_owned()));
+            }
             return check_joiner(&self.feed.image(), joiner).err().map(JoinOutcome::Refused);
         }
         let (node_id, address) = (node.node_id, format_address(&node.host, node.port));
@@ -114,16 +136,16 @@ impl Quorum {
                 self.address_book.address_of(own)
             ));
         }
-        let mut addresses: Vec<(RaftId, &str, u16)> = Vec::new();
+        let mut addresses: Vec<(RaftId, String, u16)> = Vec::new();
         for (id, node) in membership.nodes().filter(|(_, node)| node.node_id == joiner.node_id) {
             addresses.extend(self.address_book.addresses_of(node).into_iter().map(|(host, port)| (*id, host, port)));
         }
         for (id, host, port) in addresses {
-            if self.answers_at(id, host, port).await {
+            if self.answers_at(id, &host, port).await {
                 return Some(format!(
                     "node.id {} is in use by the controller at {}: give each node a unique node.id, or stop that one",
                     joiner.node_id,
-                    format_address(host, port)
+                    format_address(&host, port)
                 ));
             }
         }
@@ -200,9 +222,7 @@ impl Quorum {
         if node_ids.len() == voters.len() && self.address_book.listed().is_empty() {
             return;
         }
-        let addresses = nodes.values().flat_map(|node| self.address_book.addresses_of(node));
-        let addresses: BTreeSet<String> = addresses.map(|(host, port)| format_address(host, port)).collect();
-        let answers = self.describe(addresses).await;
+        let answers = self.describe(self.all_addresses_of(nodes.values().copied())).await;
         let alive = answers.iter().map(|answer| answer.raft_id).collect();
         let (gone, demoted) = (stale_voters(&voters, &alive), unlisted(&voters, &answers));
         // A voter without a process is removed completely. An unlisted one stays a learner, because

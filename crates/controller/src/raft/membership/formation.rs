@@ -36,13 +36,13 @@ const LOG_AFTER: Duration = Duration::from_secs(1);
 
 /// What a controller that looks for a cluster remembers between two attempts.
 #[derive(Debug)]
-struct Search {
+pub(super) struct Search {
     majority: Majority,
     drawn_cluster_id: Option<Arc<str>>,
     /// Why the last attempt to join failed.
     not_joined: Option<String>,
     /// The leader has accepted this controller, but has not sent anything yet.
-    is_admitted: bool,
+    pub is_admitted: bool,
     refused: LastingError,
     contradicted: LastingError,
     wait_log: WaitLog,
@@ -50,7 +50,7 @@ struct Search {
 }
 
 impl Search {
-    fn new() -> Search {
+    pub fn new() -> Search {
         Search {
             majority: Majority::default(),
             drawn_cluster_id: None,
@@ -86,20 +86,19 @@ impl LastingError {
 }
 
 impl Quorum {
-    /// Looks for a cluster, or forms one, until this controller is a member. Then keeps its address
-    /// in the membership up to date. `configured` is the cluster id of `meta.properties`; a cluster
+    /// Looks for a cluster, or forms one, until this controller is a member. Then keeps it one,
+    /// at its current address. `configured` is the cluster id of `meta.properties`; a cluster
     /// with another id is refused.
     pub async fn become_member(self: Arc<Quorum>, configured: Option<String>) {
         let mut search = Search::new();
-        loop {
-            match self.attempt(configured.as_deref(), &mut search).await {
-                Ok(true) => return,
-                Ok(false) => sleep(RETRY).await,
-                Err(reason) => {
-                    self.fail(reason);
-                    return;
-                }
+        let membership = async {
+            while !self.attempt(configured.as_deref(), &mut search).await? {
+                sleep(RETRY).await;
             }
+            self.stay_member().await
+        };
+        if let Err(reason) = membership.await {
+            self.fail(reason);
         }
     }
 
@@ -120,7 +119,9 @@ impl Quorum {
             return Ok(true);
         }
         let is_itself = seeds.iter().any(|seed| seed.raft_id == own_id);
-        let others: Vec<Description> = seeds.into_iter().filter(|seed| seed.raft_id != own_id).collect();
+        let mut others: Vec<Description> = seeds.into_iter().filter(|seed| seed.raft_id != own_id).collect();
+        // Former members of a re-formed quorum come last.
+        others.sort_by_key(|other| std::cmp::Reverse((other.log.reformed_at_ms, other.log.leads)));
         if let Some(member) = others.iter().find(|other| other.is_member()) {
             self.join_cluster_of(member, &others, configured, search).await?;
         } else if own_entry.is_some() {
@@ -240,7 +241,7 @@ impl Quorum {
                 %cluster_id,
                 voters = count,
                 "formed a cluster without some of the listed controllers. The cluster is new and empty: if an absent \
-                 controller already has data, stop this node and see docs/quorum-changes.md"
+                 controller already has data, stop this node and see \"Two clusters\" in docs/quorum-changes.md"
             ),
             Ok(()) => tracing::info!(%cluster_id, voters = count, "formed a cluster"),
             Err(error) => tracing::warn!(%error, "cannot form the cluster yet"),
@@ -329,7 +330,12 @@ impl Quorum {
 
     /// # Errors
     /// The leader has refused for so long that it will not change its answer.
-    async fn ask_to_join(&self, cluster_id: &str, member: &Description, search: &mut Search) -> Result<(), String> {
+    pub(super) async fn ask_to_join(
+        &self,
+        cluster_id: &str,
+        member: &Description,
+        search: &mut Search,
+    ) -> Result<(), String> {
         // There is no leader during an election. The loop will ask again.
         let address = match &member.leader {
             Some((_, leader)) => self.address_book.address_of(leader),

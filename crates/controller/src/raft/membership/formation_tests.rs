@@ -14,6 +14,7 @@ use crate::controller::{Controller, ControllerHandle};
 use crate::decide::ClusterSettings;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::Description;
+use crate::raft::quorum::history::LogReport;
 use crate::raft::storage::Storage;
 use crate::raft::storage::identity::Binding;
 use crate::raft::types::{QuorumNode, RaftId};
@@ -33,6 +34,7 @@ fn config(id: i32, ports: &[u16], home: &Path) -> ControllerConfig {
         cluster_id: None,
         directory_id: DIRECTORY,
         earlier_life: None,
+        settings_file: None,
         session_timeout_ms: 1000,
         defaults: ClusterSettings::default(),
         authorizer: raftsman_metadata::Authorizer::NONE,
@@ -156,6 +158,7 @@ fn a_controller_of_an_earlier_release_joins_only_while_it_can_replay_the_log() {
         leader: None,
         listed: [].into(),
         features,
+        log: LogReport::default(),
     };
     let mut image = MetadataImage::default();
     image.features.insert(features::TRANSACTION_VERSION.into(), 2);

@@ -23,7 +23,9 @@ impl Quorum {
     async fn initial_users_of(&self, id: RaftId, node: &QuorumNode) -> Option<ScramUsers> {
         for _ in 0..FORMATION_ATTEMPTS {
             let mut client = self.peers.client(&self.address_book.address_of(node)).ok()?;
-            if let Ok(Ok(reply)) = timeout(ASK_TIMEOUT, client.describe_member(pb::DescribeMemberRequest {})).await {
+            if let Ok(Ok(reply)) =
+                timeout(ASK_TIMEOUT, client.describe_member(pb::DescribeMemberRequest::default())).await
+            {
                 let member = Some(reply.into_inner()).filter(|member| member.raft_id == id)?;
                 let users = users_from_pb(&member.first_users);
                 let left_out = |error: &_| {

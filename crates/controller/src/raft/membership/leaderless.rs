@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_rpc::raft::Comparison;
 use raftsman_types::WaitLog;
 use tokio::time::{Instant, sleep};
 
 use super::wait_reason::ids;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::Description;
+use crate::raft::quorum::participation::Participation;
 use crate::raft::types::{QuorumNode, RaftId, format_address};
 
 /// How long there has to be no leader before it is logged. An election takes less.
@@ -32,7 +34,8 @@ impl Quorum {
                 (membership.get_joint_config().len() > 1, voters)
             };
             // Until a change is complete, the majority of the earlier voters still counts.
-            if !is_changing && std::mem::replace(&mut votes, voters.contains_key(&self.identity.raft_id())) != votes {
+            let is_voting = voters.contains_key(&self.identity.raft_id()) && self.why_not_voting().is_none();
+            if !is_changing && std::mem::replace(&mut votes, is_voting) != votes {
                 let change = match votes {
                     true => "quorum role is voter: this controller votes in controller elections",
                     false => "quorum role is observer: this controller votes no longer",
@@ -54,12 +57,12 @@ impl Quorum {
                 continue;
             }
             if !voters.is_empty() {
-                let addresses = voters.values().flat_map(|node| self.address_book.addresses_of(node));
-                let addresses: Vec<String> = addresses.map(|(host, port)| format_address(host, port)).collect();
-                let found = self.describe(addresses).await;
-                if let Some(reason) =
-                    wait_log.due(sentence(self.identity.raft_id(), &voters, &found), started.elapsed())
-                {
+                let addresses = self.all_addresses_of(voters.values());
+                // `verify` reports a store that cannot be read.
+                let found = self.describe_and_compare(addresses).await.unwrap_or_default();
+                let own = (self.identity.raft_id(), self.participation());
+                let reason = sentence(own, &voters, &found, &self.address_book.reform_command());
+                if let Some(reason) = wait_log.due(reason, started.elapsed()) {
                     tracing::warn!("{reason}");
                 }
             }
@@ -87,14 +90,31 @@ impl Quorum {
 }
 
 /// The missing voters of a cluster without a leader.
-fn sentence(own: RaftId, voters: &BTreeMap<RaftId, QuorumNode>, found: &[Description]) -> Option<String> {
+fn sentence(
+    (own, participation): (RaftId, Participation),
+    voters: &BTreeMap<RaftId, QuorumNode>,
+    found: &[Description],
+    reform_command: &str,
+) -> Option<String> {
+    const OUTDATED: &str = "has an outdated metadata log, and votes only while all voters run";
+    if participation == Participation::Replaced {
+        let reason = "there is no active controller that this controller could rejoin. Start the other voters. If the \
+                      quorum has replaced most of them, stop all controllers, and run `raftsman quorum reform` on one \
+                      that was not replaced";
+        return Some(reason.to_owned());
+    }
     let mut missing = Vec::new();
-    for (id, node) in voters.iter().filter(|(id, _)| **id != own) {
-        if found.iter().any(|described| described.raft_id == *id) {
-            continue;
-        }
-        let has_lost_log = found.iter().any(|described| described.node.node_id == node.node_id);
-        let trouble = if has_lost_log { "has lost its metadata log" } else { "does not respond" };
+    for (id, node) in voters {
+        let member = found.iter().find(|described| described.raft_id == *id);
+        let trouble = match (member, found.iter().find(|described| described.node.node_id == node.node_id)) {
+            _ if *id == own && participation == (Participation::Outdated { newest: None }) => OUTDATED,
+            _ if *id == own => continue,
+            (Some(member), _) if member.log.abstains => OUTDATED,
+            (Some(member), _) if member.log.comparison == Comparison::Diverged => "has a different history",
+            (Some(_), _) => continue,
+            (None, Some(_)) => "has lost its metadata log",
+            (None, None) => "does not respond",
+        };
         missing.push(format!("node {} at {} {trouble}", node.node_id, format_address(&node.host, node.port)));
     }
     let present = voters.len() - missing.len();
@@ -104,8 +124,9 @@ fn sentence(own: RaftId, voters: &BTreeMap<RaftId, QuorumNode>, found: &[Descrip
     }
     Some(format!(
         "there is no active controller: {} of {} voters are not a majority; {}. Start the missing voters with their \
-         metadata logs; restore a lost log from a backup. Until then the metadata cannot change, and no partition \
-         leader can be elected",
+         metadata logs. Until then the metadata cannot change, and no partition leader can be elected. If those logs \
+         are lost and have no backup, stop the controllers and re-form the quorum on the one with the newest log; on \
+         this node, that is {reform_command}",
         present,
         voters.len(),
         missing.join(", ")
@@ -117,6 +138,7 @@ mod tests {
     use raftsman_types::{BrokerId, DirectoryId};
 
     use super::*;
+    use crate::raft::quorum::history::LogReport;
 
     #[test]
     fn missing_voters_are_told_apart_from_empty_ones() {
@@ -136,12 +158,15 @@ mod tests {
             cluster_id: None,
             leader: None,
             features: Vec::new(),
+            log: LogReport::default(),
             listed: [].into(),
         };
-        let says = |found: &[Description]| sentence(1, &voters, found);
+        let says = |found: &[Description]| sentence((1, Participation::Full), &voters, found, "reform");
         let text = says(&[described(2, 77)]).unwrap();
         assert!(text.contains("1 of 3") && text.contains("node 2 at host2:9093 has lost its metadata log"), "{text}");
         assert!(text.contains("node 3 at host3:9093 does not respond") && !text.contains('\n'), "{text}");
         assert_eq!(says(&[described(2, 2)]), None, "two of three elect");
+        let outdated = Description { log: LogReport { abstains: true, ..LogReport::default() }, ..described(2, 2) };
+        assert!(says(&[outdated]).unwrap().contains("node 2 at host2:9093 has an outdated metadata log"));
     }
 }

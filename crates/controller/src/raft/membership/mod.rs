@@ -4,6 +4,7 @@
 //! leader, `changes` keeps the members as configured and `voters` changes them by request.
 //! `features` asks the members what they support. `wait_reason` and `leaderless` tell the operator
 //! why there is no cluster or no leader, and `absent` finds configured controllers that are not in it.
+//! `rejoin` brings back a member that the quorum has dropped, and `reform` replaces a lost quorum.
 
 mod absent;
 pub(super) mod changes;
@@ -15,5 +16,7 @@ mod initial_users;
 mod leaderless;
 mod majority;
 mod node_ids;
+pub(super) mod reform;
+mod rejoin;
 mod voters;
 mod wait_reason;

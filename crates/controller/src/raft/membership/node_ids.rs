@@ -76,6 +76,7 @@ mod tests {
     use raftsman_types::DirectoryId;
 
     use super::*;
+    use crate::raft::quorum::history::LogReport;
     use crate::raft::types::QuorumNode;
 
     fn listed(ids: &[i32]) -> BTreeMap<BrokerId, String> {
@@ -94,6 +95,7 @@ mod tests {
             cluster_id: None,
             leader: None,
             features: Vec::new(),
+            log: LogReport::default(),
             listed: listed(&[1, 2, 3]).into_keys().collect(),
         }
     }

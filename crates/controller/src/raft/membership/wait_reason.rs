@@ -45,7 +45,8 @@ impl WaitReason<'_> {
         if let Some(evidence) = self.lost_log {
             return Some(format!(
                 "the metadata log of this node {} is empty, but it was in a cluster before ({evidence}): it waits \
-                 for the controllers that still have the log; {}. A new cluster is never formed over existing data",
+                 for the controllers that still have the log; {}. A new cluster is never formed over existing data. \
+                 If only a minority still has the log, run `raftsman quorum reform` on one of those controllers",
                 self.own,
                 self.absent()
             ));
@@ -98,8 +99,10 @@ impl WaitReason<'_> {
         }
         let _ = write!(
             sentence,
-            "; {}. Start those that still have their logs, or restore lost logs from a backup",
-            self.absent()
+            "; {}. Start those that still have their logs. If most logs are lost and have no backup, stop node {} and \
+             run `raftsman quorum reform` there, with its properties file",
+            self.absent(),
+            member.node.node_id
         );
         Some(sentence)
     }
@@ -137,6 +140,7 @@ mod tests {
     use raftsman_types::DirectoryId;
 
     use super::*;
+    use crate::raft::quorum::history::LogReport;
     use crate::raft::types::QuorumNode;
 
     fn address(id: i32) -> String {
@@ -154,6 +158,7 @@ mod tests {
             cluster_id: None,
             leader: None,
             features: Vec::new(),
+            log: LogReport::default(),
             listed: [1, 2, 3].map(BrokerId).into(),
         }
     }

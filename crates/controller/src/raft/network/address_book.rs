@@ -10,7 +10,7 @@ use crate::raft::types::{QuorumNode, format_address};
 /// The addresses of the controllers. The configured address of a listed voter is tried first,
 /// because operators who move controllers change the configuration. If the member is not there, the
 /// address that it reported when it joined is tried, because only its own file may have been
-/// changed.
+/// changed. Last comes a new address that no leader has recorded yet.
 #[derive(Debug)]
 pub(in crate::raft) struct AddressBook {
     voters: BTreeMap<BrokerId, (String, u16)>,
@@ -19,8 +19,11 @@ pub(in crate::raft) struct AddressBook {
     own: QuorumNode,
     metadata_dir: PathBuf,
     earlier_life: Option<String>,
-    /// Members that were not found at their configured address.
-    moved: RwLock<BTreeSet<BrokerId>>,
+    settings_file: Option<PathBuf>,
+    /// How often each member was not found at its most likely address.
+    misses: RwLock<BTreeMap<BrokerId, usize>>,
+    /// Members that have moved: their entry in the membership, and the one that they report now.
+    moves: RwLock<BTreeMap<BrokerId, (QuorumNode, QuorumNode)>>,
 }
 
 impl AddressBook {
@@ -37,7 +40,9 @@ impl AddressBook {
             own,
             metadata_dir: config.metadata_dir.clone(),
             earlier_life: config.earlier_life.clone(),
-            moved: RwLock::default(),
+            settings_file: config.settings_file.clone(),
+            misses: RwLock::default(),
+            moves: RwLock::default(),
         }
     }
 
@@ -48,6 +53,14 @@ impl AddressBook {
     /// The directory of this controller's metadata log.
     pub fn metadata_dir(&self) -> &Path {
         &self.metadata_dir
+    }
+
+    /// The command that re-forms the quorum from this controller, for messages.
+    pub fn reform_command(&self) -> String {
+        match &self.settings_file {
+            Some(path) => format!("`raftsman quorum reform '{}'`", path.display()),
+            None => "`raftsman quorum reform` with this node's settings".to_owned(),
+        }
     }
 
     /// Evidence that this node was in a cluster before, if there is any.
@@ -76,24 +89,32 @@ impl AddressBook {
     }
 
     /// The possible addresses of a member, the most likely one first.
-    pub fn addresses_of<'a>(&'a self, node: &'a QuorumNode) -> Vec<(&'a str, u16)> {
-        let own = (node.host.as_str(), node.port);
-        let configured = self.voters.get(&node.node_id).map(|(host, port)| (host.as_str(), *port));
-        match configured.filter(|configured| *configured != own) {
-            None => vec![own],
-            Some(configured) if self.moved.read().contains(&node.node_id) => vec![own, configured],
-            Some(configured) => vec![configured, own],
+    pub fn addresses_of(&self, node: &QuorumNode) -> Vec<(String, u16)> {
+        let moves = self.moves.read();
+        let moved = moves.get(&node.node_id).filter(|(known, _)| known == node).map(|(_, moved)| moved);
+        let mut addresses: Vec<_> = self.voters.get(&node.node_id).cloned().into_iter().collect();
+        for address in [node].into_iter().chain(moved).map(|it| (it.host.clone(), it.port)) {
+            if !addresses.contains(&address) {
+                addresses.push(address);
+            }
+        }
+        let first = self.misses.read().get(&node.node_id).map_or(0, |misses| misses % addresses.len());
+        addresses.rotate_left(first);
+        addresses
+    }
+
+    /// Notes that the member is not at this address. Its next address is tried then.
+    pub fn mark_missed(&self, node: &QuorumNode, address: &str) {
+        if self.addresses_of(node).len() > 1 && self.address_of(node) == address {
+            *self.misses.write().entry(node.node_id).or_default() += 1;
         }
     }
 
-    /// Notes that the member is not at this address. The other one is tried next.
-    pub fn mark_missed(&self, node: &QuorumNode, address: &str) {
-        if self.addresses_of(node).len() < 2 || self.address_of(node) != address {
-            return;
-        }
-        let mut moved = self.moved.write();
-        if !moved.remove(&node.node_id) {
-            moved.insert(node.node_id);
+    /// Notes the address that a member reports. Only a leader can record it in the membership, and the
+    /// election of that leader may need the member's vote.
+    pub fn note_reported(&self, known: Option<&QuorumNode>, reported: &QuorumNode) {
+        if let Some(known) = known.filter(|known| *known != reported) {
+            self.moves.write().insert(known.node_id, (known.clone(), reported.clone()));
         }
     }
 
@@ -135,7 +156,9 @@ mod tests {
             own,
             metadata_dir: PathBuf::new(),
             earlier_life: None,
-            moved: RwLock::default(),
+            settings_file: None,
+            misses: RwLock::default(),
+            moves: RwLock::default(),
         }
     }
 
@@ -158,6 +181,16 @@ mod tests {
         );
         address_book.mark_missed(&moved, "elsewhere:9093");
         assert_eq!(address_book.address_of(&moved), "host2:9093", "moved back");
+    }
+
+    #[test]
+    fn a_reported_address_is_tried_until_the_membership_changes() {
+        let (address_book, known) = (address_book(), node(7, "old"));
+        address_book.note_reported(Some(&known), &node(7, "new"));
+        assert_eq!(address_book.address_of(&known), "old:9093");
+        address_book.mark_missed(&known, "old:9093");
+        assert_eq!(address_book.address_of(&known), "new:9093");
+        assert_eq!(address_book.addresses_of(&node(7, "newer")), [("newer".to_owned(), 9093)]);
     }
 
     #[test]

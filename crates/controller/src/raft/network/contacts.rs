@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::raft::types::{Metrics, RaftId};
+use crate::raft::types::{LogId, Metrics, RaftId, Vote};
 
 /// When this controller, as the leader, last heard from each member, and when that member last had
 /// the whole log.
@@ -21,12 +21,23 @@ struct ContactState {
 pub(crate) struct Contact {
     pub answered: Option<Instant>,
     pub caught_up: Option<Instant>,
+    /// The last entry that the member has acknowledged, and the leader's vote at that time.
+    matched: Option<(Vote, LogId)>,
 }
 
 impl Contacts {
     /// The member has answered one of Raft's messages.
     pub fn answered(&self, member: RaftId) {
         self.0.lock().by_member.entry(member).or_default().answered = Some(Instant::now());
+    }
+
+    pub fn matched(&self, member: RaftId, vote: Vote, log_id: Option<LogId>) {
+        self.0.lock().by_member.entry(member).or_default().matched = log_id.map(|log_id| (vote, log_id));
+    }
+
+    /// Whether the member has acknowledged this entry to the leader with this vote.
+    pub fn has_matched(&self, member: RaftId, vote: Vote, log_id: Option<LogId>) -> bool {
+        self.of(member).matched.is_some_and(|(then, matched)| then == vote && log_id <= Some(matched))
     }
 
     /// Compares the members' logs with the leader's. The leader calls this several times a second.

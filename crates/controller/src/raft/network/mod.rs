@@ -27,13 +27,14 @@ use tokio::task::JoinSet;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
+use crate::raft::storage::acknowledgements::Acknowledgements;
 use crate::raft::storage::identity::Identity;
 use crate::raft::types::convert::{
     append_reply_from_pb, append_to_pb, required_vote, snapshot_meta_to_pb, vote_reply_from_pb, vote_request_to_pb,
     vote_to_pb,
 };
 use crate::raft::types::pace::real;
-use crate::raft::types::{LogId, QuorumNode, RaftId, TypeConfig, Vote};
+use crate::raft::types::{LogId, QuorumNode, RaftId, TypeConfig, Vote, vote_after};
 use address_book::AddressBook;
 use contacts::Contacts;
 use peers::{Peers, channel, client};
@@ -54,6 +55,7 @@ pub(super) struct NetworkFactory {
     pub identity: Arc<Identity>,
     pub address_book: Arc<AddressBook>,
     pub contacts: Arc<Contacts>,
+    pub acknowledgements: Arc<Acknowledgements>,
     pub peers: Arc<Peers>,
 }
 
@@ -63,8 +65,18 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     async fn new_client(&mut self, target: RaftId, node: &QuorumNode) -> Network {
         let (identity, address_book, contacts) =
             (self.identity.clone(), self.address_book.clone(), self.contacts.clone());
-        let (peers, node) = (self.peers.clone(), node.clone());
-        Network { identity, address_book, contacts, peers, target, node, connection: None, large_append: None }
+        let (acknowledgements, peers, node) = (self.acknowledgements.clone(), self.peers.clone(), node.clone());
+        Network {
+            identity,
+            address_book,
+            contacts,
+            acknowledgements,
+            peers,
+            target,
+            node,
+            connection: None,
+            large_append: None,
+        }
     }
 }
 
@@ -73,6 +85,7 @@ pub(super) struct Network {
     identity: Arc<Identity>,
     address_book: Arc<AddressBook>,
     contacts: Arc<Contacts>,
+    acknowledgements: Arc<Acknowledgements>,
     peers: Arc<Peers>,
     target: RaftId,
     node: QuorumNode,
@@ -126,6 +139,29 @@ impl Network {
         self.client()
     }
 
+    /// Notes what the member has acknowledged. openraft asserts that a member never loses such an
+    /// entry, and would not send it again in the same term. The leader therefore starts a new term.
+    fn track_progress(
+        &self,
+        rpc: &AppendEntriesRequest<TypeConfig>,
+        reply: AppendEntriesResponse<RaftId>,
+    ) -> AppendEntriesResponse<RaftId> {
+        match reply {
+            AppendEntriesResponse::Success => {
+                let last = rpc.entries.last().map(|entry| entry.log_id).or(rpc.prev_log_id);
+                self.contacts.matched(self.target, rpc.vote, last);
+                self.acknowledgements.note(self.target, last.min(rpc.leader_commit));
+            }
+            AppendEntriesResponse::Conflict if self.contacts.has_matched(self.target, rpc.vote, rpc.prev_log_id) => {
+                let node_id = self.node.node_id;
+                tracing::warn!("controller {node_id} has lost metadata that it had acknowledged: starting an election");
+                return AppendEntriesResponse::HigherVote(vote_after(rpc.vote.leader_id.term));
+            }
+            _ => {}
+        }
+        reply
+    }
+
     /// Notes that the member is alive, or that it was not found at the address.
     fn learn<T, E: std::error::Error>(&self, answer: &Result<T, RpcError<E>>) {
         match (answer, &self.connection) {
@@ -162,7 +198,12 @@ impl RaftNetwork<TypeConfig> for Network {
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<RaftId>, RpcError> {
-        let request = append_to_pb(&rpc, self.envelope());
+        self.acknowledgements.note(self.identity.raft_id(), rpc.leader_commit);
+        let request = pb::AppendEntriesRequest {
+            acknowledged: self.acknowledgements.to_pb(),
+            reformed_at_ms: self.identity.reformed_at_ms(),
+            ..append_to_pb(&rpc, self.envelope())
+        };
         let mut client = self.client()?;
         let reply = if request.encoded_len() < LARGE_APPEND_BYTES {
             answer(client.append_entries(request), &option).await
@@ -181,7 +222,7 @@ impl RaftNetwork<TypeConfig> for Network {
         };
         self.learn(&reply);
         let reply = reply?;
-        append_reply_from_pb(&reply).map_err(|e| malformed(&e))
+        Ok(self.track_progress(&rpc, append_reply_from_pb(&reply).map_err(|e| malformed(&e))?))
     }
 
     async fn install_snapshot(
@@ -208,7 +249,11 @@ impl RaftNetwork<TypeConfig> for Network {
             let refused = RaftError::APIError(InstallSnapshotError::SnapshotMismatch(mismatch));
             return Err(RemoteError::new(self.target, refused).into());
         }
-        Ok(InstallSnapshotResponse { vote: required_vote(reply.vote.as_ref()).map_err(|e| malformed(&e))? })
+        let vote = required_vote(reply.vote.as_ref()).map_err(|e| malformed(&e))?;
+        if rpc.done && vote == rpc.vote {
+            self.contacts.matched(self.target, vote, rpc.meta.last_log_id);
+        }
+        Ok(InstallSnapshotResponse { vote })
     }
 
     async fn vote(&mut self, rpc: VoteRequest<RaftId>, option: RPCOption) -> Result<VoteResponse<RaftId>, RpcError> {

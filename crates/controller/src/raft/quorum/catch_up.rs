@@ -65,6 +65,10 @@ impl Quorum {
         self.catch_up.is_complete.send_replace(true);
     }
 
+    pub(super) fn is_caught_up(&self) -> bool {
+        *self.catch_up.is_complete.borrow()
+    }
+
     pub async fn wait_until_caught_up(&self) {
         // The sender lives as long as the quorum.
         let _ = self.catch_up.is_complete.subscribe().wait_for(|is_complete| *is_complete).await;
@@ -73,6 +77,6 @@ impl Quorum {
     /// The image for authorization. It is empty, and so grants nothing, until this controller has
     /// caught up.
     pub fn current_image(&self) -> MetadataImage {
-        if *self.catch_up.is_complete.borrow() { self.feed.image() } else { MetadataImage::default() }
+        if self.is_caught_up() { self.feed.image() } else { MetadataImage::default() }
     }
 }

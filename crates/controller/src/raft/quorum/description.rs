@@ -8,6 +8,8 @@ use raftsman_types::BrokerId;
 use tokio::time::timeout;
 
 use super::Quorum;
+use super::history::LogReport;
+use crate::raft::network::peers::Peers;
 use crate::raft::types::convert::member_from_pb;
 use crate::raft::types::{Metrics, QuorumNode, RaftId};
 
@@ -33,6 +35,8 @@ pub(in crate::raft) struct Description {
     pub listed: BTreeSet<BrokerId>,
     /// Empty if its release reports none.
     pub features: Vec<FeatureRange>,
+    /// Empty if its release reports none.
+    pub log: LogReport,
 }
 
 impl Description {
@@ -49,7 +53,25 @@ impl Description {
             leader: member.leader.as_ref().and_then(|leader| member_from_pb(Some(leader)).ok()),
             listed: member.listed_voters.iter().copied().map(BrokerId).collect(),
             features: features_from_pb(&member.features).ok()?,
+            log: member.log.as_ref().map(LogReport::from).unwrap_or_default(),
         })
+    }
+
+    /// Asks the controllers at these addresses to describe themselves, and to compare their logs with
+    /// `committed`. Returns those that respond in time.
+    pub async fn collect(
+        peers: &Peers,
+        addresses: impl IntoIterator<Item = String>,
+        committed: Option<pb::Checkpoint>,
+        limit: Duration,
+    ) -> Vec<Description> {
+        let asked = addresses.into_iter().map(|address| async move {
+            let mut client = peers.client(&address).ok()?;
+            let reply =
+                timeout(limit, client.describe_member(pb::DescribeMemberRequest { committed })).await.ok()?.ok()?;
+            Description::new(address, &reply.into_inner())
+        });
+        join_all(asked).await.into_iter().flatten().collect()
     }
 
     /// Whether it belongs to a cluster that has been formed.
@@ -62,12 +84,7 @@ impl Quorum {
     /// Asks the controllers at these addresses to describe themselves. Returns those that answer in
     /// time.
     pub(in crate::raft) async fn describe(&self, addresses: impl IntoIterator<Item = String>) -> Vec<Description> {
-        let asked = addresses.into_iter().map(|address| async move {
-            let mut client = self.peers.client(&address).ok()?;
-            let reply = timeout(ASK_TIMEOUT, client.describe_member(pb::DescribeMemberRequest {})).await.ok()?.ok()?;
-            Description::new(address, &reply.into_inner())
-        });
-        join_all(asked).await.into_iter().flatten().collect()
+        Description::collect(&self.peers, addresses, None, ASK_TIMEOUT).await
     }
 
     /// Asks all members, including this one. Returns those that answer in time.

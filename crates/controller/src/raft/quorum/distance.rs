@@ -93,7 +93,7 @@ impl Quorum {
         let mut quickest = None;
         for _ in 0..2 {
             let asked = Instant::now();
-            timeout(MAX_ROUND_TRIP, client.describe_member(pb::DescribeMemberRequest {})).await.ok()?.ok()?;
+            timeout(MAX_ROUND_TRIP, client.describe_member(pb::DescribeMemberRequest::default())).await.ok()?.ok()?;
             quickest = Some(quickest.map_or(asked.elapsed(), |quickest| asked.elapsed().min(quickest)));
         }
         quickest

@@ -103,7 +103,7 @@ impl Quorum {
 
     async fn is_dead_everywhere(&self, node: &QuorumNode) -> bool {
         for (host, port) in self.address_book.addresses_of(node) {
-            if dial(host, port, self.with_distance(DIAL_TIMEOUT)).await == Dial::Answered {
+            if dial(&host, port, self.with_distance(DIAL_TIMEOUT)).await == Dial::Answered {
                 return false;
             }
         }
@@ -258,9 +258,11 @@ impl Quorum {
         None
     }
 
-    /// Starts an election now.
+    /// Starts an election now, unless this controller abstains.
     pub(super) async fn elect(&self) {
-        if let Err(error) = self.raft.trigger().elect().await {
+        if self.may_campaign()
+            && let Err(error) = self.raft.trigger().elect().await
+        {
             tracing::warn!(%error, "cannot start an election");
         }
     }

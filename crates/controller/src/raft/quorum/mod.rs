@@ -1,13 +1,19 @@
 //! The running Raft of this controller: proposals, and the state that it reports.
 //!
 //! `election` replaces a dead leader quickly, `distance` adapts the timings to controllers that are
-//! far apart, and `description` asks other controllers about themselves.
+//! far apart, and `description` asks other controllers about themselves. `verification` detects
+//! a metadata directory that cannot be trusted, with the rules of `history` and `participation`.
 
 pub(super) mod catch_up;
 pub(super) mod description;
 mod distance;
 mod election;
+pub(super) mod history;
 pub(super) mod measures;
+pub(super) mod participation;
+#[cfg(test)]
+mod participation_tests;
+mod verification;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -21,17 +27,20 @@ use parking_lot::Mutex;
 use raftsman_metadata::{Authorizer, EntryOutcome, MetadataEntry, ScramUsers};
 use raftsman_net::runtime::boxed;
 use raftsman_rpc::metadata::Batch;
+use raftsman_rpc::raft::Checkpoint;
 use raftsman_types::{BrokerId, Counter};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 use self::catch_up::CatchUp;
+use self::verification::Verification;
 use crate::config::{ControllerConfig, RaftTimings};
 use crate::raft::network::NetworkFactory;
 use crate::raft::network::address_book::AddressBook;
 use crate::raft::network::contacts::{Contact, Contacts};
 use crate::raft::network::peers::Peers;
 use crate::raft::storage::Storage;
+use crate::raft::storage::acknowledgements::Acknowledgements;
 use crate::raft::storage::feed::MetadataFeed;
 use crate::raft::storage::identity::Identity;
 use crate::raft::storage::log_store::LogStore;
@@ -56,6 +65,11 @@ pub(crate) struct Quorum {
     pub(super) feed: Arc<MetadataFeed>,
     pub(super) contacts: Arc<Contacts>,
     pub(super) catch_up: CatchUp,
+    pub(super) verification: Verification,
+    acknowledgements: Arc<Acknowledgements>,
+    last_checkpoint: Mutex<Option<Checkpoint>>,
+    /// Distinguishes this process from a copy of its node. Never 0.
+    process_id: u64,
     pub authorizer: Authorizer,
     pub(super) initial_users: ScramUsers,
     /// Leaders that this controller has elected although they may lack committed records.
@@ -75,9 +89,6 @@ pub(crate) struct Quorum {
     /// If no majority has answered a leader for this long, it may have been replaced without
     /// knowing. Measured on openraft's clock.
     quorum_silence: Duration,
-    /// The term in which this controller led when it was stopped. Raft continues to lead in it
-    /// after a start.
-    resumed_term: Option<u64>,
     /// The newest term in which this controller leads, and since when.
     leads_since: Mutex<(u64, Instant)>,
     /// Leaders seen since the start, each once a term.
@@ -105,6 +116,8 @@ fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
         heartbeat_interval: timings.heartbeat_ms,
         // `send_heartbeats` sends them, because openraft's clock may be slowed down.
         enable_heartbeat: false,
+        // `verification` enables them.
+        enable_elect: false,
         election_timeout_min: timings.election_timeout_min_ms,
         election_timeout_max: timings.election_timeout_max_ms,
         // The last part of a snapshot is answered after it has been installed and flushed.
@@ -129,7 +142,9 @@ impl Quorum {
         let address_book = Arc::new(AddressBook::new(config));
         let contacts = Arc::<Contacts>::default();
         let peers = Arc::new(Peers::new(config.controller_security.clone()));
+        let acknowledgements = Arc::new(storage.acknowledgements);
         let network = NetworkFactory {
+            acknowledgements: acknowledgements.clone(),
             identity: identity.clone(),
             address_book: address_book.clone(),
             contacts: contacts.clone(),
@@ -137,11 +152,18 @@ impl Quorum {
         };
         let mut log = storage.log.clone();
         let vote = log.read_vote().await.map_err(|e| format!("Raft cannot start: {e}"))?;
-        let is_own = |vote: &Vote| vote.committed && vote.leader_id.voted_for() == Some(identity.raft_id());
-        let resumed_term = vote.filter(is_own).map(|vote| vote.leader_id.term);
+        if let Some(vote) = vote.filter(|vote| vote.committed) {
+            // openraft would let a former leader resume its term, although its log may have been rolled
+            // back. A former follower would reject candidates for the length of a lease.
+            log.save_vote(&Vote { committed: false, ..vote }).await.map_err(|e| format!("Raft cannot start: {e}"))?;
+        }
+        let is_new = identity.binding().is_none();
         let raft = Raft::new(identity.raft_id(), Arc::new(raft_config), network, storage.log, storage.state_machine)
             .await
             .map_err(|e| format!("Raft cannot start: {e}"))?;
+        // Raft has published its first metrics when it responds.
+        raft.is_initialized().await.map_err(|e| format!("Raft cannot start: {e}"))?;
+        raft.runtime_config().elect(is_new);
         Ok(Arc::new(Quorum {
             raft,
             log,
@@ -151,6 +173,10 @@ impl Quorum {
             feed: storage.feed,
             contacts,
             catch_up: CatchUp::new(),
+            verification: Verification::new(is_new),
+            acknowledgements,
+            last_checkpoint: Mutex::default(),
+            process_id: rand::random::<u64>().max(1),
             authorizer: config.authorizer.clone(),
             initial_users: config.defaults.initial_users.clone(),
             changing_voters: tokio::sync::Mutex::default(),
@@ -162,7 +188,6 @@ impl Quorum {
             // Twice the time in which the other controllers call no election, so that one slow disk
             // does not end a leadership.
             quorum_silence: Duration::from_millis(2 * config.raft.election_timeout_max_ms),
-            resumed_term,
             unclean_elections: Counter::default(),
             leads_since: Mutex::new((0, Instant::now())),
             elections: Counter::default(),
@@ -312,7 +337,7 @@ impl Quorum {
     }
 
     /// Whether no majority has answered this leader for too long. A leader that was just elected
-    /// has not asked anything yet. One that led before its start has to hear from a majority first.
+    /// has not asked anything yet.
     fn is_silent(&self, metrics: &Metrics) -> bool {
         if let Some(ms) = metrics.millis_since_quorum_ack {
             return u128::from(ms) > self.quorum_silence.as_millis();
@@ -321,7 +346,7 @@ impl Quorum {
         if leads_since.0 != metrics.current_term {
             *leads_since = (metrics.current_term, Instant::now());
         }
-        self.resumed_term == Some(metrics.current_term) || leads_since.1.elapsed() > real(self.quorum_silence)
+        leads_since.1.elapsed() > real(self.quorum_silence)
     }
 
     /// Sends heartbeats while this controller leads. openraft's own would be too rare with a
@@ -401,7 +426,14 @@ impl Quorum {
 
     /// Stops Raft. Everything acknowledged is already on the disk.
     pub async fn stop(&self) {
-        match tokio::time::timeout(STOP_TIMEOUT, self.raft.shutdown()).await {
+        let stopping = async {
+            let stopped = self.raft.shutdown().await;
+            if let Err(error) = self.save_acknowledgements().await {
+                tracing::warn!(%error, "cannot store how far the other controllers' logs have reached");
+            }
+            stopped
+        };
+        match tokio::time::timeout(STOP_TIMEOUT, stopping).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::warn!(%error, "Raft did not shut down cleanly"),
             Err(_) => tracing::warn!("Raft did not stop in time"),

@@ -5,6 +5,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use prost::Message;
@@ -18,6 +19,7 @@ use crate::raft::types::RaftId;
 
 const MEMBER: &[u8] = b"mmember";
 const CLUSTER: &[u8] = b"mcluster";
+const REFORMED: &[u8] = b"mreformed";
 
 /// Why the store does not belong to this node.
 #[derive(Debug, thiserror::Error)]
@@ -51,6 +53,7 @@ pub(crate) struct Binding {
 /// This controller's identity, kept in the store.
 pub(crate) struct Identity {
     raft_id: RaftId,
+    reformed_at_ms: AtomicU64,
     store: Arc<dyn MetaStore>,
     commit: Arc<GroupCommit>,
     binding: watch::Sender<Option<Binding>>,
@@ -58,11 +61,11 @@ pub(crate) struct Identity {
     changing: Mutex<()>,
 }
 
-fn put(key: &[u8], message: &impl Message) -> Write {
+pub(super) fn put(key: &[u8], message: &impl Message) -> Write {
     Write::Put(key.to_vec(), seal(key, &message.encode_to_vec()))
 }
 
-fn get<M: Message + Default>(store: &dyn MetaStore, key: &[u8]) -> io::Result<Option<M>> {
+pub(super) fn get<M: Message + Default>(store: &dyn MetaStore, key: &[u8]) -> io::Result<Option<M>> {
     let Some(sealed) = store.get(key)? else { return Ok(None) };
     let message = M::decode(unseal(key, &sealed)?).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))?;
     Ok(Some(message))
@@ -70,8 +73,17 @@ fn get<M: Message + Default>(store: &dyn MetaStore, key: &[u8]) -> io::Result<Op
 
 /// Makes an id that no member has had. The upper half is the `node.id`, so that ids sort like
 /// nodes; the lower half is random. 32 bits are enough, because a node rarely needs a new id.
-fn draw_raft_id(node_id: BrokerId) -> RaftId {
+pub(super) fn draw_raft_id(node_id: BrokerId) -> RaftId {
     (u64::from(node_id.0.unsigned_abs()) << 32) | u64::from(rand::random::<u32>())
+}
+
+pub(super) fn put_member(raft_id: RaftId, node_id: BrokerId, directory_id: DirectoryId) -> Write {
+    let node = pb::Node { node_id: node_id.0, directory_id: id_bytes(directory_id.0), ..Default::default() };
+    put(MEMBER, &pb::MemberNode { raft_id, node: Some(node) })
+}
+
+pub(super) fn put_reformed(reformed_at_ms: u64) -> Write {
+    put(REFORMED, &pb::LogReport { reformed_at_ms, ..Default::default() })
 }
 
 impl Identity {
@@ -102,13 +114,7 @@ impl Identity {
             }
             None => {
                 let raft_id = draw_raft_id(node_id);
-                let node = pb::Node {
-                    node_id: node_id.0,
-                    directory_id: id_bytes(directory_id.0),
-                    host: String::new(),
-                    port: 0,
-                };
-                store.write(vec![put(MEMBER, &pb::MemberNode { raft_id, node: Some(node) })])?;
+                store.write(vec![put_member(raft_id, node_id, directory_id)])?;
                 store.sync()?;
                 raft_id
             }
@@ -121,11 +127,35 @@ impl Identity {
             let found = binding.cluster_id.to_string();
             return Err(IdentityError::OtherCluster { found, expected: expected.to_owned() });
         }
-        Ok(Identity { raft_id, store, commit, binding: watch::Sender::new(binding), changing: Mutex::new(()) })
+        let reformed_at_ms = get::<pb::LogReport>(&*store, REFORMED)?.unwrap_or_default().reformed_at_ms.into();
+        Ok(Identity {
+            raft_id,
+            reformed_at_ms,
+            store,
+            commit,
+            binding: watch::Sender::new(binding),
+            changing: Mutex::new(()),
+        })
     }
 
     pub fn raft_id(&self) -> RaftId {
         self.raft_id
+    }
+
+    /// When this member's quorum was last re-formed from one controller. 0 if it never was.
+    pub fn reformed_at_ms(&self) -> u64 {
+        self.reformed_at_ms.load(Ordering::Relaxed)
+    }
+
+    /// Adopts the leader's value. The value is flushed together with the leader's first entry.
+    ///
+    /// # Errors
+    /// The store cannot be written.
+    pub fn adopt_reformed_at(&self, ms: u64) -> io::Result<()> {
+        if self.reformed_at_ms.fetch_max(ms, Ordering::Relaxed) < ms {
+            self.store.write(vec![put_reformed(ms)])?;
+        }
+        Ok(())
     }
 
     pub fn binding(&self) -> Option<Binding> {

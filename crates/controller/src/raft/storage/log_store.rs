@@ -10,7 +10,7 @@ use prost::Message;
 use raftsman_rpc::raft as pb;
 
 use super::snapshot_file::SnapshotProgress;
-use crate::raft::kv::{GroupCommit, MetaStore, Write, seal, seal_chunks, unseal, unseal_chunk};
+use crate::raft::kv::{GroupCommit, MetaStore, Write, crc32c, seal, seal_chunks, unseal, unseal_chunk};
 use crate::raft::types::convert::{entry_from_pb, entry_to_pb, log_id_from_pb, log_id_to_pb, vote_from_pb, vote_to_pb};
 use crate::raft::types::{Entry, LogId, StorageError, StorageIOError, TypeConfig, Vote};
 
@@ -19,6 +19,8 @@ const COMMITTED: &[u8] = b"mcommitted";
 const PURGED: &[u8] = b"mpurged";
 /// The size at which an AppendEntries request takes no further entry.
 const MAX_READ_BYTES: usize = 256 << 10;
+/// How many entries the checksum of a checkpoint covers.
+const CHECKPOINT_ENTRIES: u64 = 4;
 
 /// Raft's log and vote in a [`MetaStore`].
 ///
@@ -139,6 +141,10 @@ pub(in crate::raft) fn read_entries(
 
 /// Writes entries, each split into values of the allowed size.
 pub(super) fn write_entries(store: &dyn MetaStore, entries: impl Iterator<Item = Entry>) -> io::Result<()> {
+    store.write(put_entries(entries)?)
+}
+
+fn put_entries(entries: impl Iterator<Item = Entry>) -> io::Result<Vec<Write>> {
     let mut batch = Vec::new();
     for entry in entries {
         let LogId { leader_id, index } = entry.log_id;
@@ -147,7 +153,7 @@ pub(super) fn write_entries(store: &dyn MetaStore, entries: impl Iterator<Item =
             batch.push(Write::Put(log_key(index, number as u16), value));
         }
     }
-    store.write(batch)
+    Ok(batch)
 }
 
 impl LogStore {
@@ -198,6 +204,28 @@ impl LogStore {
     /// The id of the newest entry, or of the newest purged one.
     pub fn last_log_id(&self) -> io::Result<Option<LogId>> {
         Ok(self.state()?.last_log_id)
+    }
+
+    /// The checkpoint of the entry at this index. `None` if the log does not hold that entry.
+    pub fn checkpoint(&self, index: u64) -> io::Result<Option<pb::Checkpoint>> {
+        let first = index.saturating_sub(CHECKPOINT_ENTRIES - 1);
+        let entries = self.read(first, index.saturating_add(1), usize::MAX)?;
+        let Some(last) = entries.last().filter(|last| last.log_id.index == index) else { return Ok(None) };
+        let bytes: Vec<u8> = entries.iter().flat_map(|entry| entry_to_pb(entry).encode_to_vec()).collect();
+        let checksum = (entries[0].log_id.index == first).then(|| crc32c(&[&bytes]));
+        Ok(Some(pb::Checkpoint { log_id: Some(log_id_to_pb(&last.log_id)), checksum }))
+    }
+
+    /// Appends an entry as committed, together with the vote for its leader and `others`. After a
+    /// crash, either all of these changes are there or none.
+    pub(super) async fn force_commit(&self, entry: Entry, others: Vec<Write>) -> io::Result<()> {
+        let log_id = entry.log_id;
+        let mut batch = put_entries([entry].into_iter())?;
+        batch.push(Self::put(VOTE, &vote_to_pb(&Vote { leader_id: log_id.leader_id, committed: false })));
+        batch.push(Self::put(COMMITTED, &log_id_to_pb(&log_id)));
+        batch.extend(others);
+        self.store.write(batch)?;
+        self.commit.flushed().await
     }
 
     pub(super) fn purged_index(&self) -> io::Result<Option<u64>> {

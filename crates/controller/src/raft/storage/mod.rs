@@ -1,9 +1,10 @@
 //! Everything that a controller keeps on its disk.
 //!
 //! `log_store` keeps Raft's log and vote in the store, and `identity` the member's id and cluster.
-//! `state_machine` replays entries into the image, writes it to a `snapshot_file`, and passes it to
-//! the `feed`.
+//! `acknowledgements` remembers how far the members' logs have reached. `state_machine` replays
+//! entries into the image, writes it to a `snapshot_file`, and passes it to the `feed`.
 
+pub(super) mod acknowledgements;
 pub(super) mod feed;
 pub(super) mod identity;
 pub(super) mod log_store;
@@ -25,6 +26,7 @@ use std::sync::Arc;
 use raftsman_types::{BrokerId, DirectoryId};
 
 use crate::raft::kv::{GroupCommit, MetaStore};
+use acknowledgements::Acknowledgements;
 use feed::MetadataFeed;
 use identity::{Identity, IdentityError};
 use log_store::LogStore;
@@ -97,6 +99,7 @@ fn what_to_do(path: &Path) -> String {
 pub(crate) struct Storage {
     pub identity: Identity,
     pub log: LogStore,
+    pub acknowledgements: Acknowledgements,
     /// The image of the newest snapshot.
     pub state_machine: StateMachine,
     /// Passes applied entries to all parts outside of Raft.
@@ -132,12 +135,13 @@ impl Storage {
         let snapshots = SnapshotDirectory::open(path.join(SNAPSHOTS)).map_err(unusable)?;
         let progress = snapshots.progress().clone();
         let state_machine = StateMachine::open(snapshots, feed.clone()).map_err(unusable)?;
+        let acknowledgements = Acknowledgements::open(store.clone(), commit.clone()).map_err(unusable)?;
         let log = LogStore::new(store, commit).with_snapshots(progress);
         // Reads the newest entry, so that damage is found now and not during the first election.
         log.is_pristine().map_err(unusable)?;
         check_no_gap(log.purged_index().map_err(unusable)?, state_machine.applied_index()).map_err(unusable)?;
         restrict_to_owner(path);
-        Ok(Storage { identity, log, state_machine, feed })
+        Ok(Storage { identity, log, acknowledgements, state_machine, feed })
     }
 }
 

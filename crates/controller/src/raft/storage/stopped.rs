@@ -1,15 +1,17 @@
-//! A metadata directory without a running Raft, for a takeover from Kafka and for a rollback.
+//! A metadata directory without a running Raft, for a takeover from Kafka, for a rollback to Kafka,
+//! and for re-forming the quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Cursor};
 
-use openraft::storage::{RaftLogReader, RaftStateMachine};
+use openraft::storage::{RaftLogReader, RaftLogStorage, RaftStateMachine};
+use openraft::{CommittedLeaderId, EntryPayload};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::BoxFuture;
 
-use super::identity::Binding;
+use super::identity::{Binding, draw_raft_id, put_member, put_reformed};
 use super::{Storage, snapshot_file};
-use crate::raft::types::{LogId, Membership, QuorumNode, RaftId, SnapshotMeta, StoredMembership};
+use crate::raft::types::{Entry, LogId, Membership, QuorumNode, RaftId, SnapshotMeta, StoredMembership};
 
 /// What a controller's whole log adds up to, including entries that may not be committed.
 #[derive(Debug, Clone)]
@@ -18,6 +20,8 @@ pub struct LastState {
     pub term: u64,
     pub index: u64,
     pub voters: Vec<QuorumNode>,
+    /// The index of the newest entry that any member is known to have had.
+    pub acknowledged_index: u64,
 }
 
 /// The opened metadata directory of a controller that does not run.
@@ -66,14 +70,48 @@ impl StoppedController {
     /// The log cannot be read or replayed.
     pub fn last_state(mut self) -> BoxFuture<'static, io::Result<Option<LastState>>> {
         Box::pin(async move {
-            let Storage { log, state_machine, feed, .. } = &mut self.0;
+            let Storage { log, state_machine, feed, acknowledgements, .. } = &mut self.0;
             let next = state_machine.applied_index().map_or(0, |index| index + 1);
             let entries = log.try_get_log_entries(next..).await.map_err(io::Error::other)?;
             state_machine.apply(entries).await.map_err(io::Error::other)?;
             let (last, stored) = state_machine.applied_state().await.map_err(io::Error::other)?;
             let membership = stored.membership();
             let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id).cloned()).collect();
-            Ok(last.map(|last| LastState { image: feed.image(), term: last.leader_id.term, index: last.index, voters }))
+            let acknowledged = acknowledgements.to_pb().into_iter().filter_map(|it| it.log_id);
+            let acknowledged_index = acknowledged.map(|log_id| log_id.index).max().unwrap_or(0);
+            Ok(last.map(|last| LastState {
+                image: feed.image(),
+                term: last.leader_id.term,
+                index: last.index,
+                voters,
+                acknowledged_index,
+            }))
         })
+    }
+
+    /// Makes this controller the only member of its quorum and commits its whole log, in one atomic
+    /// step. The controller gets a new Raft id, so that it rejects the messages of former members.
+    ///
+    /// # Errors
+    /// The store cannot be read or written.
+    pub(in crate::raft) async fn reform(mut self, own: QuorumNode, now_ms: u64) -> io::Result<()> {
+        let Storage { identity, log, state_machine, .. } = &mut self.0;
+        let (in_snapshot, _) = state_machine.applied_state().await.map_err(io::Error::other)?;
+        let in_log = log.last_log_id()?;
+        let last = in_log.max(in_snapshot).ok_or_else(|| io::Error::other("the metadata log is empty"))?;
+        if in_log < in_snapshot {
+            // The controller stopped after it had installed a snapshot. The log must have no gap.
+            log.purge(last).await.map_err(io::Error::other)?;
+        }
+        let vote = log.read_vote().await.map_err(io::Error::other)?.unwrap_or_default();
+        let raft_id = draw_raft_id(own.node_id);
+        let leader = CommittedLeaderId::new(vote.leader_id.term.max(last.leader_id.term) + 1, raft_id);
+        let identity = vec![
+            put_member(raft_id, own.node_id, own.directory_id),
+            put_reformed(now_ms.max(identity.reformed_at_ms() + 1)),
+        ];
+        let alone = Membership::new(vec![BTreeSet::from([raft_id])], BTreeMap::from([(raft_id, own)]));
+        let entry = Entry { log_id: LogId::new(leader, last.index + 1), payload: EntryPayload::Membership(alone) };
+        log.force_commit(entry, identity).await
     }
 }

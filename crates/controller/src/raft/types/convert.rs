@@ -1,6 +1,8 @@
 //! Converts Raft's types to and from `proto/raft.proto`, which is the format between controllers
 //! and on their disks.
 
+use std::collections::BTreeMap;
+
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::{CommittedLeaderId, EntryPayload};
 use raftsman_rpc::raft as pb;
@@ -17,6 +19,17 @@ pub(in crate::raft) fn log_id_to_pb(log_id: &LogId) -> pb::LogId {
 
 pub(in crate::raft) fn log_id_from_pb(log_id: &pb::LogId) -> LogId {
     LogId::new(CommittedLeaderId::new(log_id.term, log_id.leader), log_id.index)
+}
+
+pub(in crate::raft) fn acknowledged_to_pb(by_member: &BTreeMap<RaftId, LogId>) -> Vec<pb::Acknowledgement> {
+    by_member
+        .iter()
+        .map(|(id, log_id)| pb::Acknowledgement { raft_id: *id, log_id: Some(log_id_to_pb(log_id)) })
+        .collect()
+}
+
+pub(in crate::raft) fn acknowledged_from_pb(acknowledged: &[pb::Acknowledgement]) -> BTreeMap<RaftId, LogId> {
+    acknowledged.iter().filter_map(|it| Some((it.raft_id, log_id_from_pb(it.log_id.as_ref()?)))).collect()
 }
 
 pub(in crate::raft) fn vote_to_pb(vote: &Vote) -> pb::BallotVote {
@@ -74,11 +87,8 @@ fn membership_to_pb(membership: &Membership) -> pb::Membership {
 }
 
 fn membership_from_pb(membership: &pb::Membership) -> Result<Membership, ConvertError> {
-    let nodes = membership
-        .nodes
-        .iter()
-        .map(|member| member_from_pb(Some(member)))
-        .collect::<Result<std::collections::BTreeMap<_, _>, _>>()?;
+    let nodes =
+        membership.nodes.iter().map(|member| member_from_pb(Some(member))).collect::<Result<BTreeMap<_, _>, _>>()?;
     let configurations = membership
         .configurations
         .iter()
@@ -142,6 +152,7 @@ pub(in crate::raft) fn append_to_pb(
         previous: request.prev_log_id.as_ref().map(log_id_to_pb),
         entries: request.entries.iter().map(entry_to_pb).collect(),
         leader_commit: request.leader_commit.as_ref().map(log_id_to_pb),
+        ..Default::default()
     }
 }
 

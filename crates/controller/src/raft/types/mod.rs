@@ -60,6 +60,11 @@ pub(crate) fn format_address(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
+/// A vote that makes the leader of `term` step down, so that it has to win another election.
+pub(crate) fn vote_after(term: u64) -> Vote {
+    Vote::new(term.saturating_add(1), 0)
+}
+
 openraft::declare_raft_types!(
     pub(crate) TypeConfig:
         D = EncodedEntry,

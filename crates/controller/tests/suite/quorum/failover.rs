@@ -49,7 +49,7 @@ async fn an_active_controller_without_a_majority_stands_down() {
     assert!(version > alone.metadata_version, "whoever is active has written a new Activate");
 }
 
-/// Raft resumes its leadership at a start. The others may have another leader by then, or be gone.
+/// The others may have another leader by then, or be gone.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restarted_active_controller_that_is_alone_refuses_requests_at_once() {
     let mut quorum = Quorum::patient(3).all_started().await;

@@ -5,5 +5,6 @@ mod cluster;
 mod distance;
 mod failover;
 mod formation;
+mod rollback;
 mod untrusted_clients;
 mod voters;

@@ -1,0 +1,54 @@
+//! Re-forms a quorum that has lost its majority from one stopped controller.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::time::{Duration, SystemTime};
+
+use raftsman_net::runtime::BoxFuture;
+use raftsman_types::{BrokerId, WallTime};
+
+use crate::config::ControllerConfig;
+use crate::raft::network::address_book::AddressBook;
+use crate::raft::network::peers::Peers;
+use crate::raft::quorum::description::Description;
+use crate::raft::storage::stopped::{LastState, StoppedController};
+use crate::raft::types::format_address;
+
+/// Long, because a running controller that is overlooked will be excluded from the quorum.
+const ASK_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// A running controller that has the metadata of a cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RunningController {
+    pub node_id: BrokerId,
+    pub address: String,
+    pub cluster_id: String,
+}
+
+impl LastState {
+    /// Looks for running controllers at the configured addresses and at those of the voters.
+    pub fn running_controllers<'a>(&'a self, config: &'a ControllerConfig) -> BoxFuture<'a, Vec<RunningController>> {
+        Box::pin(async move {
+            let (address_book, peers) = (AddressBook::new(config), Peers::new(config.controller_security.clone()));
+            let voters = self.voters.iter().filter(|voter| voter.node_id != config.node_id);
+            let voters = voters.map(|voter| format_address(&voter.host, voter.port));
+            let addresses: BTreeSet<String> = voters.chain(address_book.seeds()).collect();
+            let answers = Description::collect(&peers, addresses, None, ASK_TIMEOUT).await;
+            let running = |it: Description| {
+                Some(RunningController { node_id: it.node.node_id, address: it.address, cluster_id: it.cluster_id? })
+            };
+            answers.into_iter().filter(Description::is_member).filter_map(running).collect()
+        })
+    }
+}
+
+impl StoppedController {
+    /// Makes this controller the only voter. Former members that reach the new quorum stop.
+    ///
+    /// # Errors
+    /// The store cannot be read or written. It is then either unchanged or completely re-formed.
+    pub fn reform_quorum(self, config: &ControllerConfig) -> BoxFuture<'static, io::Result<()>> {
+        let now_ms = WallTime::from(SystemTime::now()).0.unsigned_abs();
+        Box::pin(self.reform(AddressBook::new(config).own().clone(), now_ms))
+    }
+}

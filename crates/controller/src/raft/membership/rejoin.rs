@@ -1,0 +1,61 @@
+//! Keeps a member in its quorum: repeats the verification of its metadata directory, and asks to join
+//! again if the quorum has a leader that does not contact it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_types::WaitLog;
+use tokio::time::{Instant, sleep};
+
+use super::formation::Search;
+use crate::raft::quorum::Quorum;
+use crate::raft::quorum::participation::Participation;
+
+/// The shortest pause between verifications. It applies while the other controllers may be starting, too.
+const MIN_PAUSE: Duration = Duration::from_millis(50);
+const STARTING_FOR: Duration = Duration::from_secs(10);
+const LEADERLESS_INTERVAL: Duration = Duration::from_millis(250);
+const INTERVAL: Duration = Duration::from_secs(2);
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
+
+impl Quorum {
+    pub async fn keep_verifying(self: Arc<Quorum>) {
+        let (mut log, started) = (WaitLog::repeating(Duration::ZERO, LOG_INTERVAL), Instant::now());
+        loop {
+            let answers = self.verify().await;
+            self.detect_other_clusters(&answers, &mut log, started.elapsed());
+            sleep(MIN_PAUSE).await;
+            let pause = match self.participation() {
+                Participation::Full if self.has_leader() => INTERVAL,
+                Participation::Unverified if started.elapsed() < STARTING_FOR => continue,
+                _ => LEADERLESS_INTERVAL,
+            };
+            tokio::select! {
+                () = sleep(pause) => {}
+                () = self.verification.is_due.notified() => {}
+            }
+        }
+    }
+
+    /// The quorum may have removed this controller, or have another address for it. Its own log cannot
+    /// show either.
+    ///
+    /// # Errors
+    /// The leader keeps rejecting this controller.
+    pub(super) async fn stay_member(&self) -> Result<(), String> {
+        let mut informed = self.verification.leader_known_to.subscribe();
+        while informed.wait_for(Option::is_some).await.is_ok() {
+            let mut search = Search::new();
+            // Only a controller that was removed logs that it has joined.
+            search.is_admitted = self.participation() != Participation::Replaced;
+            loop {
+                let member = informed.borrow().clone().filter(|_| !self.has_leader());
+                let (Some(member), Some(binding)) = (member, self.identity.binding()) else { break };
+                self.ask_to_join(&binding.cluster_id, &member, &mut search).await?;
+                sleep(LEADERLESS_INTERVAL).await;
+            }
+            sleep(LEADERLESS_INTERVAL).await;
+        }
+        Ok(())
+    }
+}

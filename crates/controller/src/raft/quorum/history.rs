@@ -1,0 +1,177 @@
+//! Compares the histories of two members.
+//!
+//! Histories diverge if a voter is rolled back, and forms a majority with voters that never saw what
+//! it has forgotten. Raft assumes that this cannot happen, and would combine both histories.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use raftsman_rpc::raft::{self as pb, Comparison};
+
+use super::Quorum;
+use super::description::{ASK_TIMEOUT, Description};
+use super::participation::Participation;
+use crate::raft::types::convert::{acknowledged_from_pb, log_id_from_pb, log_id_to_pb};
+use crate::raft::types::{LogId, RaftId};
+
+/// The state of a member's log. `proto/raft.proto` describes the fields.
+#[derive(Debug, Clone, Default)]
+pub(in crate::raft) struct LogReport {
+    pub process_id: u64,
+    pub reformed_at_ms: u64,
+    pub leads: bool,
+    pub abstains: bool,
+    pub last_log_id: Option<LogId>,
+    pub voters: BTreeSet<RaftId>,
+    pub learners: BTreeSet<RaftId>,
+    pub acknowledged: BTreeMap<RaftId, LogId>,
+    pub committed: Option<pb::Checkpoint>,
+    pub comparison: Comparison,
+}
+
+impl From<&pb::LogReport> for LogReport {
+    fn from(report: &pb::LogReport) -> LogReport {
+        LogReport {
+            process_id: report.process_id,
+            reformed_at_ms: report.reformed_at_ms,
+            leads: report.leads,
+            abstains: report.abstains,
+            last_log_id: report.last_log_id.as_ref().map(log_id_from_pb),
+            voters: report.voters.iter().copied().collect(),
+            learners: report.learners.iter().copied().collect(),
+            acknowledged: acknowledged_from_pb(&report.acknowledged),
+            committed: report.committed,
+            comparison: report.comparison(),
+        }
+    }
+}
+
+impl LogReport {
+    /// False for a member of release 0.2.0.
+    pub fn is_known(&self) -> bool {
+        self.process_id != 0
+    }
+
+    pub fn has_member(&self, id: RaftId) -> bool {
+        self.voters.contains(&id) || self.learners.contains(&id)
+    }
+}
+
+/// Whether no log can contain both entries. Within one log, leader ids never decrease.
+pub(super) fn contradict(a: LogId, b: LogId) -> bool {
+    (a.index <= b.index && a.leader_id > b.leader_id) || (a.index >= b.index && a.leader_id < b.leader_id)
+}
+
+/// Compares a log with another member's checkpoint. `stored` is the log's checkpoint at the same
+/// index. The checksum matters because a member that was rolled back can lead the same term twice.
+fn compare(committed: Option<LogId>, stored: Option<pb::Checkpoint>, theirs: pb::Checkpoint) -> Comparison {
+    let Some(log_id) = theirs.log_id.as_ref().map(log_id_from_pb) else { return Comparison::Compatible };
+    let is_same = |stored: pb::Checkpoint| {
+        stored.log_id == theirs.log_id && stored.checksum.zip(theirs.checksum).is_none_or(|(a, b)| a == b)
+    };
+    match (committed, stored.map(is_same)) {
+        (Some(committed), _) if contradict(committed, log_id) => Comparison::Diverged,
+        (_, Some(true)) => Comparison::Compatible,
+        (Some(committed), Some(false)) if committed.index >= log_id.index => Comparison::Diverged,
+        (Some(committed), None) if committed.index >= log_id.index => Comparison::Compatible,
+        _ => Comparison::Behind,
+    }
+}
+
+impl Quorum {
+    /// The checkpoint of the last applied entry.
+    fn checkpoint(&self) -> io::Result<Option<pb::Checkpoint>> {
+        let Some(applied) = self.metrics().borrow().last_applied else { return Ok(None) };
+        let (log_id, mut cached) = (Some(log_id_to_pb(&applied)), self.last_checkpoint.lock());
+        if cached.is_none_or(|cached| cached.log_id != log_id) {
+            let stored = self.log.checkpoint(applied.index)?.filter(|stored| stored.log_id == log_id);
+            *cached = stored.or(Some(pb::Checkpoint { log_id, checksum: None }));
+        }
+        Ok(*cached)
+    }
+
+    fn compare_with(&self, theirs: pb::Checkpoint) -> io::Result<Comparison> {
+        let own = self.checkpoint()?;
+        let stored = match theirs.log_id {
+            Some(log_id) if own != Some(theirs) => self.log.checkpoint(log_id.index)?,
+            _ => own,
+        };
+        Ok(compare(own.and_then(|own| own.log_id).as_ref().map(log_id_from_pb), stored, theirs))
+    }
+
+    /// This member's report for a member with the checkpoint `theirs`.
+    pub(in crate::raft) fn log_report(&self, theirs: Option<pb::Checkpoint>) -> io::Result<pb::LogReport> {
+        let stored = self.metrics().borrow().membership_config.clone();
+        let mut report = pb::LogReport {
+            process_id: self.process_id,
+            reformed_at_ms: self.identity.reformed_at_ms(),
+            leads: self.state().leads_in_term.is_some(),
+            abstains: matches!(self.participation(), Participation::Outdated { newest: None }),
+            last_log_id: self.log_end().as_ref().map(log_id_to_pb),
+            voters: stored.membership().voter_ids().collect(),
+            learners: stored.membership().learner_ids().collect(),
+            acknowledged: self.acknowledgements.to_pb(),
+            ..Default::default()
+        };
+        if let Some(theirs) = theirs {
+            report.committed = self.checkpoint()?;
+            report.set_comparison(self.compare_with(theirs)?);
+        }
+        Ok(report)
+    }
+
+    /// The last entry in the log or in the snapshot.
+    pub(in crate::raft) fn log_end(&self) -> Option<LogId> {
+        self.last_log_id().max(self.metrics().borrow().last_applied)
+    }
+
+    /// Like `describe`, but also compares histories, in both directions.
+    pub(in crate::raft) async fn describe_and_compare(
+        &self,
+        addresses: BTreeSet<String>,
+    ) -> io::Result<Vec<Description>> {
+        let limit = self.with_distance(ASK_TIMEOUT);
+        let mut answers = Description::collect(&self.peers, addresses, self.checkpoint()?, limit).await;
+        for LogReport { committed, comparison, .. } in answers.iter_mut().map(|answer| &mut answer.log) {
+            if committed.map(|theirs| self.compare_with(theirs)).transpose()? == Some(Comparison::Diverged) {
+                *comparison = Comparison::Diverged;
+            }
+        }
+        Ok(answers)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use openraft::CommittedLeaderId;
+
+    use super::*;
+
+    fn id(term: u64, index: u64) -> LogId {
+        LogId::new(CommittedLeaderId::new(term, 1), index)
+    }
+
+    fn checkpoint(term: u64, index: u64, checksum: Option<u32>) -> pb::Checkpoint {
+        pb::Checkpoint { log_id: Some(log_id_to_pb(&id(term, index))), checksum }
+    }
+
+    #[test]
+    fn histories_diverge_only_in_committed_entries() {
+        let (same, other, older) = (checkpoint(3, 10, Some(7)), checkpoint(3, 10, Some(8)), checkpoint(2, 10, Some(8)));
+        for (committed, stored, expected) in [
+            (Some(id(3, 10)), Some(same), Comparison::Compatible),
+            (Some(id(2, 5)), Some(same), Comparison::Compatible),
+            (Some(id(3, 10)), Some(checkpoint(3, 10, None)), Comparison::Compatible),
+            (Some(id(4, 2000)), None, Comparison::Compatible),
+            (None, None, Comparison::Behind),
+            (Some(id(3, 9)), None, Comparison::Behind),
+            (Some(id(2, 9)), Some(older), Comparison::Behind),
+            (Some(id(4, 12)), Some(older), Comparison::Diverged),
+            (Some(id(3, 12)), Some(other), Comparison::Diverged),
+            (Some(id(4, 9)), None, Comparison::Diverged),
+            (Some(id(2, 2000)), None, Comparison::Diverged),
+        ] {
+            assert_eq!(compare(committed, stored, same), expected, "{committed:?} {stored:?}");
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Decides from the other controllers' descriptions whether this one may take part in elections. Pure.
+//!
+//! Raft is safe only if no voter forgets anything. A voter that has forgotten entries could elect a
+//! candidate that lacks them, so it abstains until it has caught up. The exception is when all voters
+//! respond: no newer log can appear then, and it supports the newest. That is how a cluster starts
+//! after all its nodes were restored from snapshots.
+
+use raftsman_rpc::raft::Comparison;
+
+use super::description::Description;
+use super::history::LogReport;
+use crate::raft::types::{LogId, RaftId};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::raft) enum Participation {
+    /// The controller has heard neither from a leader nor from a majority since its start.
+    Unverified,
+    Full,
+    /// The log lacks committed entries that this controller has acknowledged.
+    Outdated {
+        /// The end of the newest log, if all voters respond.
+        newest: Option<LogId>,
+    },
+    /// The quorum has removed this controller's Raft id, but its own log does not say so.
+    Replaced,
+}
+
+impl Participation {
+    /// Whether this controller may vote for a candidate, or for itself, with a log that ends there.
+    pub fn supports(self, candidate: Option<LogId>) -> bool {
+        match self {
+            Participation::Full => true,
+            Participation::Outdated { newest } => newest.is_some() && candidate >= newest,
+            Participation::Unverified | Participation::Replaced => false,
+        }
+    }
+}
+
+/// Why this controller has to stop, with the controller that shows it.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Conflict<'a> {
+    /// Another process runs with this controller's Raft id.
+    Clone(&'a Description),
+    /// The quorum was re-formed without this controller.
+    Reformed(&'a Description),
+    /// The quorum continues with a history that lacks this controller's committed entries.
+    Diverged(&'a Description),
+}
+
+/// What a controller knows about itself.
+pub(super) struct Own<'a> {
+    pub raft_id: RaftId,
+    pub cluster_id: Option<&'a str>,
+    /// The address that it advertises.
+    pub address: &'a str,
+    pub log: LogReport,
+    /// Whether it leads, or has just heard from a leader.
+    pub has_leader: bool,
+    /// Whether the voters that do not respond have had time to start.
+    pub has_waited: bool,
+    pub participation: Participation,
+}
+
+impl Own<'_> {
+    /// The other members that share this controller's history.
+    pub fn peers<'a>(&self, answers: &'a [Description]) -> Result<Vec<&'a Description>, Conflict<'a>> {
+        let (same_id, mut peers): (Vec<_>, Vec<_>) = answers
+            .iter()
+            .filter(|answer| self.cluster_id.is_some() && answer.cluster_id.as_deref() == self.cluster_id)
+            .partition(|answer| answer.raft_id == self.raft_id);
+        // The process that is established, and that the other members can reach, keeps running.
+        let is_original = |other: &&Description| {
+            other.log.process_id != self.log.process_id
+                && (self.participation == Participation::Unverified || other.address == self.address)
+        };
+        if let Some(original) = same_id.into_iter().find(is_original) {
+            return Err(Conflict::Clone(original));
+        }
+        let has_dropped_this = |peer: &&&Description| {
+            peer.log.reformed_at_ms > self.log.reformed_at_ms && !peer.log.has_member(self.raft_id)
+        };
+        if let Some(survivor) = peers.iter().find(has_dropped_this).filter(|_| self.log.last_log_id.is_some()) {
+            return Err(Conflict::Reformed(survivor));
+        }
+        peers.retain(|peer| peer.log.reformed_at_ms >= self.log.reformed_at_ms || self.log.has_member(peer.raft_id));
+        let (diverged, peers): (Vec<_>, Vec<_>) =
+            peers.into_iter().partition(|peer| peer.log.comparison == Comparison::Diverged);
+        // Between two leaders, the one with more voters prevails.
+        let prevails = |other: &&&Description| {
+            self.is_majority(&diverged, 0)
+                || (other.log.leads && other.log.voters.len() >= self.log.voters.len() + usize::from(self.has_leader))
+        };
+        diverged.iter().find(prevails).map_or(Ok(peers), |other| Err(Conflict::Diverged(other)))
+    }
+
+    /// The newest entry that this controller is known to have had.
+    pub fn acknowledged(&self, peers: &[&Description]) -> Option<LogId> {
+        let reports = peers.iter().map(|peer| &peer.log).chain([&self.log]);
+        reports.filter_map(|report| report.acknowledged.get(&self.raft_id)).max().copied()
+    }
+
+    pub fn decide(&self, peers: &[&Description]) -> Participation {
+        let reports = peers.iter().map(|peer| &peer.log).chain([&self.log]);
+        let newest = reports.max_by_key(|report| report.last_log_id).unwrap_or(&self.log);
+        let is_outdated = self.log.last_log_id < self.acknowledged(peers);
+        let is_replaced = match newest.last_log_id > self.log.last_log_id {
+            true => self.log.has_member(self.raft_id) && !newest.has_member(self.raft_id),
+            false => self.participation == Participation::Replaced,
+        };
+        if is_replaced && !self.has_leader {
+            return Participation::Replaced;
+        }
+        if is_outdated {
+            let responds = |id: &RaftId| peers.iter().any(|peer| peer.raft_id == *id && peer.log.is_known());
+            let all_respond = newest.voters.iter().all(|id| *id == self.raft_id || responds(id));
+            return Participation::Outdated { newest: newest.last_log_id.filter(|_| all_respond) };
+        }
+        // An election would only depose a leader that is about to contact this controller.
+        let leads = |peer: &&Description| match peer.log.is_known() {
+            true => peer.log.leads,
+            false => peer.leader.as_ref().is_some_and(|(id, _)| *id == peer.raft_id),
+        };
+        // A voter that is about to start may be the only one that knows of a rollback.
+        let all_respond =
+            self.log.voters.iter().all(|id| *id == self.raft_id || peers.iter().any(|it| it.raft_id == *id));
+        let may_elect = self.is_majority(peers, 1) && (all_respond || self.has_waited) && !peers.iter().any(leads);
+        let is_voter = self.log.voters.contains(&self.raft_id);
+        match self.participation == Participation::Unverified && is_voter && !self.has_leader && !may_elect {
+            true => Participation::Unverified,
+            false => Participation::Full,
+        }
+    }
+
+    /// Whether the voters among these controllers, and `more` voters, are a majority.
+    pub fn is_majority(&self, controllers: &[&Description], more: usize) -> bool {
+        let voters = self.log.voters.iter().filter(|id| controllers.iter().any(|it| it.raft_id == **id));
+        2 * (voters.count() + more) > self.log.voters.len()
+    }
+}

@@ -1,0 +1,316 @@
+//! Keeps Raft from acting on a metadata directory that is outdated, replaced or a copy.
+//!
+//! A controller compares its log with the others' before it first votes or follows, and then from
+//! time to time. It also checks each leader and each candidate against its committed entries.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, SystemTime};
+
+use openraft::raft::VoteRequest;
+use raftsman_rpc::raft::Comparison;
+use raftsman_types::WallTime;
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep};
+
+use super::Quorum;
+use super::description::Description;
+use super::history::{LogReport, contradict};
+use super::participation::{Conflict, Own, Participation};
+use crate::raft::types::pace::real;
+use crate::raft::types::{LogId, QuorumNode, RaftId, Vote, format_address, vote_after};
+
+/// The shortest time between two flushes of the acknowledgements.
+const SAVE_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a starting majority waits for the other voters.
+const GRACE: Duration = Duration::from_millis(400);
+
+pub(in crate::raft) struct Verification {
+    /// `None` until the other controllers have been asked for the first time.
+    participation: watch::Sender<Option<Participation>>,
+    /// When a leader's request was last accepted.
+    leader_heard: parking_lot::Mutex<Option<Instant>>,
+    /// When a majority first responded.
+    majority_since: OnceLock<Instant>,
+    /// Notified when another controller has committed entries that this one lacks.
+    pub is_due: Notify,
+    /// A controller that knows a leader, while no leader contacts this one.
+    pub leader_known_to: watch::Sender<Option<Description>>,
+}
+
+impl Verification {
+    /// A controller that has never belonged to a cluster has nothing to verify.
+    pub fn new(is_new: bool) -> Verification {
+        Verification {
+            participation: watch::Sender::new(is_new.then_some(Participation::Full)),
+            leader_heard: parking_lot::Mutex::default(),
+            majority_since: OnceLock::new(),
+            is_due: Notify::new(),
+            leader_known_to: watch::Sender::new(None),
+        }
+    }
+}
+
+impl Quorum {
+    pub(in crate::raft) fn participation(&self) -> Participation {
+        self.verification.participation.borrow().unwrap_or(Participation::Unverified)
+    }
+
+    pub(super) fn may_campaign(&self) -> bool {
+        match self.participation() {
+            Participation::Full => true,
+            other => other.supports(self.log_end()),
+        }
+    }
+
+    /// Whether this controller leads, or has just heard from a leader.
+    pub(in crate::raft) fn has_leader(&self) -> bool {
+        let heard = *self.verification.leader_heard.lock();
+        heard.is_some_and(|at| at.elapsed() < real(self.quorum_silence)) || self.state().leads_in_term.is_some()
+    }
+
+    /// Why this controller does not vote although the quorum counts on it. `None` for an observer that
+    /// has caught up.
+    pub fn why_not_voting(&self) -> Option<&'static str> {
+        let stored = self.metrics().borrow().membership_config.clone();
+        let (membership, own_id) = (stored.membership(), self.identity.raft_id());
+        let is_predecessor =
+            |id| id != own_id && membership.get_node(&id).is_some_and(|node| node.node_id == self.node_id());
+        match self.participation() {
+            Participation::Outdated { .. } => Some("its metadata log is outdated"),
+            Participation::Replaced => Some("the quorum has replaced it, and it has not rejoined yet"),
+            _ if !self.is_caught_up() => Some("it has not caught up with an active controller"),
+            _ if membership.voter_ids().any(is_predecessor) => Some("it is an observer until the quorum promotes it"),
+            Participation::Unverified | Participation::Full => None,
+        }
+    }
+
+    fn set_participation(&self, next: Participation) {
+        let before = self.verification.participation.send_replace(Some(next));
+        self.raft.runtime_config().elect(self.may_campaign());
+        let path = self.address_book.metadata_dir().display();
+        let index = |log_id: Option<LogId>| log_id.map_or(0, |log_id| log_id.index);
+        match (before, next) {
+            (Some(Participation::Outdated { .. }), Participation::Outdated { .. })
+            | (Some(Participation::Replaced), Participation::Replaced) => {}
+            (_, Participation::Outdated { .. }) => tracing::warn!(
+                "the metadata log of this controller is outdated: {path} ends at entry {}, but the controller had \
+                 acknowledged entry {}, as after a restore from a snapshot. It rejoins as an observer, and votes again \
+                 once it has caught up. If the other voters cannot elect an active controller, start all voters",
+                index(self.log_end()),
+                index(self.acknowledgements.of(self.identity.raft_id()))
+            ),
+            (_, Participation::Replaced) => tracing::warn!(
+                "the quorum has replaced this controller since it last used {path}, as after a start without that \
+                 directory. It rejoins as an observer, and votes again once it has caught up"
+            ),
+            _ => {}
+        }
+    }
+
+    /// Stops this controller, and returns the reason.
+    fn stop_for(&self, conflict: &str) -> String {
+        let reason = format!("{conflict}. {}", self.rejoin_remedy());
+        self.fail(reason.clone());
+        reason
+    }
+
+    fn rejoin_remedy(&self) -> String {
+        let path = self.address_book.metadata_dir().display();
+        let seconds = WallTime::from(SystemTime::now()).0 / 1000;
+        format!(
+            "To rejoin, set this node's metadata aside with `mv '{path}' '{path}.discarded-{seconds}'`, and start the \
+             node again"
+        )
+    }
+
+    fn stop_diverged(&self, other: &str) -> String {
+        self.stop_for(&format!(
+            "{other} has a different history: the quorum has continued without committed metadata that this controller \
+             has, because a voter was restored from a snapshot. To keep this node's metadata instead of the quorum's, \
+             stop the other controllers and run {} here",
+            self.address_book.reform_command()
+        ))
+    }
+
+    fn report(&self, conflict: Conflict<'_>) {
+        let name = |other: &Description| format!("node {} at {}", other.node.node_id, other.address);
+        match conflict {
+            Conflict::Clone(original) => self.fail(format!(
+                "{} is a copy of the metadata directory of {}, which is running: stop that node first, or give this \
+                 one a unique node.id and empty data directories",
+                self.address_book.metadata_dir().display(),
+                name(original)
+            )),
+            Conflict::Reformed(survivor) => drop(self.stop_for(&format!(
+                "the quorum was re-formed without this controller (raftsman quorum reform), and {} belongs to the new \
+                 quorum",
+                name(survivor)
+            ))),
+            Conflict::Diverged(other) => drop(self.stop_diverged(&name(other))),
+        }
+    }
+
+    pub(in crate::raft) fn all_addresses_of<'a>(
+        &self,
+        nodes: impl IntoIterator<Item = &'a QuorumNode>,
+    ) -> BTreeSet<String> {
+        let of =
+            |node| self.address_book.addresses_of(node).into_iter().map(|(host, port)| format_address(&host, port));
+        nodes.into_iter().flat_map(of).collect()
+    }
+
+    /// The configured controllers, the voters and this controller. Empty for a cluster of one.
+    fn addresses_to_verify(&self) -> BTreeSet<String> {
+        let stored = self.metrics().borrow().membership_config.clone();
+        let (membership, own) = (stored.membership(), self.address_book.own());
+        let mut addresses: BTreeSet<String> = self.address_book.seeds().into_iter().collect();
+        if membership.nodes().count() > 1 {
+            let ids = membership.voter_ids().chain([self.identity.raft_id()]);
+            addresses.extend(self.all_addresses_of(ids.filter_map(|id| membership.get_node(&id))));
+        } else {
+            addresses.remove(&format_address(&own.host, own.port));
+        }
+        addresses
+    }
+
+    /// Asks the other controllers, and updates this one's participation. Returns their descriptions.
+    pub(in crate::raft) async fn verify(&self) -> Vec<Description> {
+        self.try_verify().await.unwrap_or_else(|error| {
+            self.fail(format!("the metadata store cannot be read: {error}"));
+            Vec::new()
+        })
+    }
+
+    async fn try_verify(&self) -> io::Result<Vec<Description>> {
+        let answers = self.describe_and_compare(self.addresses_to_verify()).await?;
+        let (binding, node) = (self.identity.binding(), self.address_book.own());
+        let own = Own {
+            raft_id: self.identity.raft_id(),
+            cluster_id: binding.as_ref().map(|binding| &*binding.cluster_id),
+            address: &format_address(&node.host, node.port),
+            log: LogReport::from(&self.log_report(None)?),
+            has_leader: self.has_leader(),
+            has_waited: self.verification.majority_since.get().is_some_and(|since| since.elapsed() >= GRACE),
+            participation: self.participation(),
+        };
+        let peers = match own.peers(&answers) {
+            Ok(peers) => peers,
+            Err(conflict) => {
+                self.report(conflict);
+                return Ok(Vec::new());
+            }
+        };
+        if own.is_majority(&peers, 1) {
+            self.verification.majority_since.get_or_init(Instant::now);
+        }
+        self.acknowledgements.note(own.raft_id, own.acknowledged(&peers));
+        let stored = self.metrics().borrow().membership_config.clone();
+        for peer in peers.iter().filter(|_| !own.has_leader) {
+            self.address_book.note_reported(stored.membership().get_node(&peer.raft_id), &peer.node);
+        }
+        let could_campaign = self.may_campaign();
+        self.set_participation(own.decide(&peers));
+        // A leader with this controller's id at another address is a copy that has taken its place.
+        let knows_leader = |peer: &&&Description| peer.leader.as_ref().is_some_and(|(_, leader)| leader != node);
+        let informed = peers.iter().filter(knows_leader).max_by_key(|peer| peer.log.leads);
+        self.verification.leader_known_to.send_replace(informed.filter(|_| !own.has_leader).map(|it| (*it).clone()));
+        // After a restart of all voters, the one with the newest log need not wait for a timeout.
+        let rank = |last_log_id, id| (last_log_id, std::cmp::Reverse(id));
+        let mut voters = peers.iter().filter(|peer| own.log.voters.contains(&peer.raft_id));
+        let is_best = voters.all(|it| rank(own.log.last_log_id, own.raft_id) > rank(it.log.last_log_id, it.raft_id));
+        if !could_campaign && !own.has_leader && informed.is_none() && is_best {
+            self.elect().await;
+        }
+        Ok(answers)
+    }
+
+    /// Checks a leader's request, which contains these entries, before Raft gets it. Returns the vote
+    /// to reject the request with, if the leader has to win another election first.
+    ///
+    /// # Errors
+    /// This controller stops, because the leader lacks its committed entries.
+    pub(in crate::raft) async fn check_leader(
+        &self,
+        vote: Vote,
+        log_ids: &[LogId],
+        acknowledged: impl IntoIterator<Item = (RaftId, LogId)>,
+    ) -> Result<Option<Vote>, String> {
+        // The sender lives as long as the quorum.
+        let _ = self.verification.participation.subscribe().wait_for(Option::is_some).await;
+        if let Some(failure) = self.watch_failure().borrow().clone() {
+            return Err(failure);
+        }
+        let metrics = self.metrics().borrow().clone();
+        if vote < metrics.vote {
+            // Raft rejects a deposed leader.
+            return Ok(None);
+        }
+        if metrics.last_applied.is_some_and(|committed| log_ids.iter().any(|id| contradict(*id, committed))) {
+            return Err(self.stop_diverged("the active controller"));
+        }
+        acknowledged.into_iter().for_each(|(member, log_id)| self.acknowledgements.note(member, Some(log_id)));
+        let lost = |log_id: &LogId| metrics.last_applied < Some(*log_id) && self.log_end() < Some(*log_id);
+        let lost = self.acknowledgements.of(metrics.id).filter(lost);
+        self.set_participation(match (lost, self.participation()) {
+            (None, _) => Participation::Full,
+            (Some(_), outdated @ Participation::Outdated { .. }) => outdated,
+            (Some(_), _) => Participation::Outdated { newest: None },
+        });
+        // This controller may also have forgotten that it voted for that leader's successor.
+        if let Some(lost) = lost.filter(|lost| vote.leader_id <= lost.leader_id) {
+            return Ok(Some(vote_after(lost.leader_id.term)));
+        }
+        *self.verification.leader_heard.lock() = Some(Instant::now());
+        Ok(None)
+    }
+
+    /// Checks a candidate's request before Raft gets it.
+    ///
+    /// # Errors
+    /// Why this controller does not vote for the candidate.
+    pub(in crate::raft) async fn check_candidate(&self, request: &VoteRequest<RaftId>) -> Result<(), String> {
+        if self.participation() != Participation::Full {
+            self.verify().await;
+        }
+        if let Some(failure) = self.watch_failure().borrow().clone() {
+            return Err(failure);
+        }
+        // A controller that reaches no majority may still be reached by one.
+        let participation = self.participation();
+        if participation != Participation::Unverified && !participation.supports(request.last_log_id) {
+            return Err("this controller abstains until it has caught up".to_owned());
+        }
+        // In an ordinary failover, both logs end with entries of the same leader.
+        let leader_of = |log_id: Option<LogId>| log_id.map(|log_id| log_id.leader_id);
+        if leader_of(request.last_log_id) <= leader_of(self.log_end()) {
+            return Ok(());
+        }
+        let (stored, candidate) = (self.metrics().borrow().membership_config.clone(), request.vote.leader_id.node_id);
+        let address = stored.membership().get_node(&candidate).map(|node| self.address_book.address_of(node));
+        let answers = self.describe_and_compare(address.into_iter().collect()).await.map_err(|e| e.to_string())?;
+        match answers.iter().any(|it| it.raft_id == candidate && it.log.comparison != Comparison::Compatible) {
+            true => Err("the candidate lacks committed entries".to_owned()),
+            false => Ok(()),
+        }
+    }
+
+    /// Stores the acknowledgements whenever they have changed.
+    pub async fn keep_acknowledgements(self: Arc<Quorum>) {
+        loop {
+            self.acknowledgements.changed().await;
+            sleep(SAVE_INTERVAL).await;
+            if let Err(error) = self.save_acknowledgements().await {
+                return self
+                    .fail(format!("the metadata quorum stopped on this node: its store cannot be written: {error}"));
+            }
+        }
+    }
+
+    pub(super) async fn save_acknowledgements(&self) -> io::Result<()> {
+        let stored = self.metrics().borrow().membership_config.clone();
+        let is_member = |id| id == self.identity.raft_id() || stored.membership().get_node(&id).is_some();
+        self.acknowledgements.save(is_member).await
+    }
+}

@@ -1,0 +1,65 @@
+//! How far each member's log is known to have reached. A log that ends before its acknowledgement
+//! has been rolled back, for example to a volume snapshot.
+//!
+//! The leader notes the committed entries that members acknowledge, and sends the table to all of
+//! them. Committed entries are never truncated, so a member that has lost nothing is never behind
+//! its acknowledgement.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use raftsman_rpc::raft as pb;
+use tokio::sync::Notify;
+
+use super::identity::{get, put};
+use crate::raft::kv::{GroupCommit, MetaStore};
+use crate::raft::types::convert::{acknowledged_from_pb, acknowledged_to_pb};
+use crate::raft::types::{LogId, RaftId};
+
+const KEY: &[u8] = b"macknowledged";
+
+pub(crate) struct Acknowledgements {
+    store: Arc<dyn MetaStore>,
+    commit: Arc<GroupCommit>,
+    by_member: Mutex<BTreeMap<RaftId, LogId>>,
+    changed: Notify,
+}
+
+impl Acknowledgements {
+    /// The table is empty in a store of release 0.2.0.
+    pub(super) fn open(store: Arc<dyn MetaStore>, commit: Arc<GroupCommit>) -> io::Result<Acknowledgements> {
+        let stored = get::<pb::LogReport>(&*store, KEY)?.unwrap_or_default();
+        let by_member = Mutex::new(acknowledged_from_pb(&stored.acknowledged));
+        Ok(Acknowledgements { store, commit, by_member, changed: Notify::new() })
+    }
+
+    pub fn of(&self, member: RaftId) -> Option<LogId> {
+        self.by_member.lock().get(&member).copied()
+    }
+
+    pub fn to_pb(&self) -> Vec<pb::Acknowledgement> {
+        acknowledged_to_pb(&self.by_member.lock())
+    }
+
+    /// Has no effect if a later entry is known.
+    pub fn note(&self, member: RaftId, log_id: Option<LogId>) {
+        let mut by_member = self.by_member.lock();
+        if let Some(log_id) = log_id.filter(|log_id| by_member.get(&member) < Some(log_id)) {
+            by_member.insert(member, log_id);
+            self.changed.notify_one();
+        }
+    }
+
+    pub async fn changed(&self) {
+        self.changed.notified().await;
+    }
+
+    /// Forgets former members, and flushes the table.
+    pub async fn save(&self, is_member: impl Fn(RaftId) -> bool) -> io::Result<()> {
+        self.by_member.lock().retain(|id, _| is_member(*id));
+        self.store.write(vec![put(KEY, &pb::LogReport { acknowledged: self.to_pb(), ..Default::default() })])?;
+        self.commit.flushed().await
+    }
+}

@@ -1,0 +1,97 @@
+//! Restarts of a whole quorum, with and without metadata directories that went back in time.
+
+use std::process::Command;
+
+use raftsman_controller::ControllerConfig;
+use raftsman_rpc::controller as pb;
+
+use crate::quorum::brokers::register;
+use crate::quorum::cluster::{Node, Quorum};
+
+fn take_snapshot(node: &Node) {
+    let (from, to) = (node.metadata_dir(), node.metadata_dir().with_extension("snapshot"));
+    assert!(Command::new("cp").arg("-a").arg(from).arg(to).status().unwrap().success());
+}
+
+fn restore_snapshot(node: &Node) {
+    std::fs::remove_dir_all(node.metadata_dir()).unwrap();
+    std::fs::rename(node.metadata_dir().with_extension("snapshot"), node.metadata_dir()).unwrap();
+}
+
+/// Commits entries, and returns the metadata version once all running controllers have it.
+async fn change_metadata(quorum: &Quorum, broker_id: i32) -> u64 {
+    let active = &quorum.nodes[quorum.active().await];
+    let (before, mut client) = (active.health().metadata_version, active.client().await);
+    let broker_epoch = register(&mut client, broker_id).await;
+    let sender = Some(pb::Sender { cluster_id: String::new(), broker_id, broker_epoch });
+    client.allocate_producer_ids(pb::AllocateProducerIdsRequest { sender }).await.unwrap();
+    for node in quorum.nodes.iter().filter(|node| node.handle.is_some()) {
+        node.until("up to date", |h| h.metadata_version >= before + 2).await;
+    }
+    before + 2
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_majority_elects_without_a_timeout_and_in_a_new_term() {
+    let mut quorum = Quorum::patient(3).all_started().await;
+    let active = quorum.until_whole().await;
+    let term = async |node: &Node| node.handle.as_ref().unwrap().metrics().measure().await?.raft.map(|it| it.term);
+    let before = term(&quorum.nodes[active]).await;
+    for offset in [1, 2, 0] {
+        quorum.nodes[(active + offset) % 3].stop();
+    }
+    (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (300_000, 600_000);
+    quorum.start(active);
+    quorum.start((active + 1) % 3);
+    let after = term(&quorum.nodes[quorum.active().await]).await;
+    // A busy controller may report no term.
+    assert!(after.is_none() || after > before, "{after:?} after {before:?}");
+}
+
+/// No majority exists without the restored voter, and the leader remembers its longer log.
+#[tokio::test(flavor = "multi_thread")]
+async fn one_of_two_voters_is_restored_while_the_leader_runs() {
+    let mut quorum = Quorum::patient(2).all_started().await;
+    let restored = 1 - quorum.until_whole().await;
+    quorum.nodes[restored].stop();
+    take_snapshot(&quorum.nodes[restored]);
+    quorum.start(restored);
+    let version = change_metadata(&quorum, 1).await;
+    quorum.nodes[restored].stop();
+    restore_snapshot(&quorum.nodes[restored]);
+    quorum.start(restored);
+    quorum.nodes[restored].until("caught up", |h| h.metadata_version > version).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_outdated_voters_elect_the_newest_log() {
+    let mut quorum = Quorum::patient(3).all_started().await;
+    quorum.nodes.iter_mut().for_each(Node::stop);
+    quorum.nodes[..2].iter().for_each(take_snapshot);
+    (0..3).for_each(|index| quorum.start(index));
+    change_metadata(&quorum, 1).await;
+    let version = change_metadata(&quorum, 2).await;
+    quorum.nodes.iter_mut().for_each(Node::stop);
+    quorum.nodes[..2].iter().for_each(restore_snapshot);
+    // The voter with the newest log runs first, so that the others learn that they are outdated.
+    (0..3).rev().for_each(|index| quorum.start(index));
+    assert_eq!(quorum.active().await, 2);
+    for node in &quorum.nodes {
+        node.until("caught up", |h| h.metadata_version > version).await;
+    }
+}
+
+/// The election needs addresses that only a leader can record.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dynamic_quorum_restarts_at_new_addresses() {
+    let mut quorum = Quorum::patient(3).all_started().await;
+    for node in &mut quorum.nodes {
+        node.stop();
+        node.move_to_another_address();
+    }
+    let bootstrap_servers: Vec<_> = quorum.nodes.iter().map(|node| (node.host.clone(), node.port)).collect();
+    for node in &mut quorum.nodes {
+        node.try_start(ControllerConfig { bootstrap_servers: bootstrap_servers.clone(), ..node.config() }).unwrap();
+    }
+    quorum.active().await;
+}
