@@ -56,3 +56,24 @@ fn process(tools: &Tools, arguments: &[&str]) -> Vec<String> {
     let who = ["--topic", "jobs", "--group", "workers", "--timeout-ms", PATIENCE_MS];
     run(tools, "kafka-console-share-consumer", &[&who[..], arguments].concat()).lines().map(str::to_owned).collect()
 }
+
+#[test]
+fn the_prefix_and_automatic_creation_are_dynamic() {
+    let cluster = ProcessCluster::start(&ClusterOptions::new(1, &[("offsets.topic.num.partitions", "1")]));
+    let tools = cluster.tools();
+    tools.create_topic("jobs", 1, 1);
+    run(&tools, "kafka-verifiable-producer", &["--topic", "jobs", "--max-messages", "1"]);
+    let settings =
+        "errors.deadletterqueue.auto.create.topics.enable=true,errors.deadletterqueue.topic.name.prefix=failed-";
+    alter(&tools, "brokers", "1", settings);
+    alter(
+        &tools,
+        "groups",
+        "workers",
+        "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name=failed-jobs",
+    );
+    assert_eq!(process(&tools, &["--max-messages", "1", "--reject"]), ["0"]);
+    wait_until("the dead letter", PATIENCE, || {
+        tools.run("kafka-get-offsets", &["--topic", "failed-jobs"]).is_ok_and(|ends| ends.trim() == "failed-jobs:0:1")
+    });
+}

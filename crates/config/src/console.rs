@@ -2,9 +2,9 @@ use raftsman_metadata::AuthorizerSettings;
 use raftsman_net::SecurityProtocol;
 use raftsman_settings::{Setting, node};
 
-use super::http_listener::{address_of, is_closed, is_loopback};
+use super::http_listener::address_of;
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{CONSOLE, Endpoint, ListenerMap, is_https, join_host_port};
+use super::listeners::{CONSOLE, Endpoint, ListenerMap, is_closed, is_https, is_loopback, join_host_port};
 
 const KEY: Setting<String> = node::CONSOLE_LISTENER;
 
@@ -63,6 +63,12 @@ impl ConsoleConfig {
                  authentication{more}",
                 join_host_port(&host, port),
                 topics_of_anonymous(authorizer)
+            )));
+        } else if is_closed && !needs_login {
+            warnings.push(Warning::Assumed(format!(
+                "console.listener does not require authentication, although the brokers do: everybody who reaches {} \
+                 is User:ANONYMOUS",
+                join_host_port(&host, port)
             )));
         }
         let host_names = settings.list(node::CONSOLE_HOST_NAMES).into_iter().map(str::to_ascii_lowercase).collect();

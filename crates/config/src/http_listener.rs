@@ -1,14 +1,9 @@
 //! What the settings of the console, the schema registry and the HTTP proxy have in common.
 
-use std::collections::BTreeMap;
-use std::net::IpAddr;
-
-use raftsman_net::SecurityProtocol;
-use raftsman_net::{ClientAuth, PreviousProtocol};
 use raftsman_settings::{Setting, node};
 
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{ListenerMap, is_https, parse_host_port, tls_settings};
+use super::listeners::{ListenerMap, is_https, parse_host_port};
 
 /// The host and port in `key`, for the listener called `name`. `None` if it is turned off, or if
 /// the node is no broker.
@@ -37,29 +32,4 @@ pub(super) fn address_of(
         return Err(ConfigError::Contradiction(format!("{key} begins with https://, which needs a key: set {store}")));
     }
     Ok(Some(address))
-}
-
-/// Whether clients of some listener have to say who they are.
-pub(super) fn is_closed(settings: &Settings, listeners: &ListenerMap) -> Result<bool, ConfigError> {
-    let mut is_closed = false;
-    for listener in &listeners.broker {
-        is_closed |= identifies_clients(settings, listeners, &listener.name)?;
-    }
-    Ok(is_closed)
-}
-
-fn identifies_clients(settings: &Settings, listeners: &ListenerMap, name: &str) -> Result<bool, ConfigError> {
-    Ok(match listeners.protocols.of(name) {
-        // While a cluster is being closed, its HTTP clients may be without a login, like the others.
-        _ if listeners.protocols.previous(name) == Some(PreviousProtocol::Plaintext) => false,
-        Some(SecurityProtocol::Plaintext) => false,
-        Some(SecurityProtocol::Ssl) => {
-            tls_settings(settings, listeners, name, &BTreeMap::new())?.client_auth() == ClientAuth::Required
-        }
-        _ => true,
-    })
-}
-
-pub(super) fn is_loopback(host: &str) -> bool {
-    host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }

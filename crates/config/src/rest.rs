@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use raftsman_settings::{Setting, node};
 
-use super::http_listener::{address_of, is_closed, is_loopback};
+use super::http_listener::address_of;
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{ListenerMap, PROXY, REGISTRY, is_https, join_host_port};
+use super::listeners::{ListenerMap, PROXY, REGISTRY, is_closed, is_https, is_loopback, join_host_port};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestListener {

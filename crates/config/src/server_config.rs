@@ -6,7 +6,9 @@ use raftsman_settings::{Setting, node};
 
 use super::console::ConsoleConfig;
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{self, Endpoint, ListenerMap, RolesWanted, VoterAddress, parse_host_port};
+use super::listeners::{
+    self, CONSOLE, Endpoint, ListenerMap, PROXY, REGISTRY, RolesWanted, VoterAddress, parse_host_port,
+};
 use super::quorum::Quorum;
 use super::rest::RestListener;
 use super::{BearerToken, ProxyOptions};
@@ -50,10 +52,9 @@ pub struct ServerConfig {
     pub registry: Option<RestListener>,
     /// `None` if the node serves no HTTP proxy.
     pub proxy: Option<(RestListener, ProxyOptions)>,
-    /// 1 if `offsets.topic.replication.factor` is not set and this node is the only controller.
+    /// If `offsets.topic.replication.factor` is not set, less than 3 in a cluster of one or two nodes.
     pub offsets_topic_replication_factor: i16,
-    /// 1 if `transaction.state.log.replication.factor` is not set and this node is the only
-    /// controller.
+    /// Likewise for `transaction.state.log.replication.factor`.
     pub transactions_topic_replication_factor: i16,
     /// At most the replication factor if `transaction.state.log.min.isr` is not set.
     pub transactions_topic_min_insync_replicas: i32,
@@ -88,7 +89,10 @@ impl ServerConfig {
         let listeners = ListenerMap::derive(
             &settings,
             wanted,
-            |is_requested| own_host(is_requested || settings.has_file()),
+            |is_requested| {
+                own_cluster::host_among_voters(&settings)
+                    .unwrap_or_else(|| own_host(is_requested || settings.has_file()))
+            },
             warnings,
         )?;
         let authorizer = authorizer::derive(&settings, warnings)?;
@@ -100,8 +104,7 @@ impl ServerConfig {
             None => log_dirs[0].clone(),
         };
         let alone = matches!(quorum.voters.as_slice(), [only] if only.node_id == node_id) && roles.controller;
-        let replication_factor =
-            |key: Setting<i16>| if alone && !settings.is_given(key) { Ok(1) } else { settings.number(key) };
+        let replication_factor = |key: Setting<i16>| own_cluster::replication_factor(&settings, key, alone);
         let offsets_topic_replication_factor = replication_factor(node::OFFSETS_TOPIC_REPLICATION_FACTOR)?;
         let transactions_topic_replication_factor = replication_factor(node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR)?;
         let key = node::TRANSACTION_STATE_LOG_MIN_ISR;
@@ -121,7 +124,7 @@ impl ServerConfig {
         let registry = RestListener::of_registry(&settings, &listeners, warnings)?;
         let proxy = RestListener::of_proxy(&settings, &listeners, warnings)?;
         let console = ConsoleConfig::derive(&settings, &listeners, authorizer.as_ref(), warnings)?;
-        Ok(ServerConfig {
+        let config = ServerConfig {
             roles,
             node_id,
             listeners,
@@ -140,7 +143,37 @@ impl ServerConfig {
             transactions_topic_min_insync_replicas,
             group_initial_rebalance_delay_ms,
             settings,
-        })
+        };
+        config.with_unauthenticated_listeners(warnings)
+    }
+
+    /// Names the listeners without authentication on a node that otherwise requires it, in a warning
+    /// and in the setting that `raftsman health` reads.
+    fn with_unauthenticated_listeners(mut self, warnings: &mut Vec<Warning>) -> Result<ServerConfig, ConfigError> {
+        let mut found = listeners::unauthenticated(&self.settings, &self.listeners, &self.controller_endpoints())?;
+        let names = |found: &[Endpoint]| found.iter().map(ToString::to_string).collect::<Vec<_>>();
+        if !found.is_empty() {
+            warnings.push(Warning::Assumed(format!(
+                "unauthenticated listeners on a node that otherwise requires authentication: {}; every client that \
+                 reaches them is User:ANONYMOUS. Map them to SASL_SSL in listener.security.protocol.map, or restrict \
+                 who can reach them (docs/security.md)",
+                names(&found).join(", ")
+            )));
+        }
+        // The HTTP listeners have warnings of their own.
+        if listeners::is_closed(&self.settings, &self.listeners)? {
+            let console = self.console.iter().map(|it| (CONSOLE, &it.host, it.port, it.needs_login));
+            let rest = [(REGISTRY, self.registry.as_ref()), (PROXY, self.proxy.as_ref().map(|(it, _)| it))];
+            let rest = rest.into_iter().filter_map(|(name, it)| it.map(|it| (name, &it.host, it.port, it.needs_login)));
+            let open = console.chain(rest).filter(|(.., needs_login)| !needs_login);
+            found.extend(open.map(|(name, host, port, _)| Endpoint {
+                name: name.to_owned(),
+                host: host.clone(),
+                port,
+            }));
+        }
+        self.settings.report(node::UNAUTHENTICATED_LISTENERS, &names(&found));
+        Ok(self)
     }
 
     /// Host and port of the voters, or of the bootstrap servers if no voters are configured.

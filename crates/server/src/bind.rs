@@ -2,8 +2,9 @@
 //! immediately.
 
 use std::io;
+use std::net::Ipv4Addr;
 
-use raftsman_config::Endpoint;
+use raftsman_config::{ControllerBinding, Endpoint, ListenerMap};
 use raftsman_net::listener::ListeningSocket;
 
 /// Why a listener cannot be opened.
@@ -18,10 +19,54 @@ pub enum BindError {
         "listener {listener} cannot be opened: {error}; its host must be a name or address of this machine, or empty for all"
     )]
     Refused { listener: Endpoint, error: io::Error },
+    #[error(
+        "listener {listener} cannot be opened: {error}. It is not in listeners, so the node uses the address at which \
+         other nodes expect it. If that is not an address of this machine, set listeners={with_wildcard}, and restrict \
+         who can reach that port"
+    )]
+    NotOwnAddress { listener: Endpoint, error: io::Error, with_wildcard: String },
 }
 
-pub fn bind(listener: &Endpoint) -> Result<ListeningSocket, BindError> {
-    ListeningSocket::bind(&listener.host, listener.port).map_err(|error| match error.kind() {
+/// Binds one of the node's `listeners`.
+pub fn bind(listeners: &ListenerMap, listener: &Endpoint) -> Result<ListeningSocket, BindError> {
+    let bound = bind_endpoint(listener, listeners.is_ipv4_only);
+    let ControllerBinding::Added { fallback } = &listeners.controller_binding else { return bound };
+    if listeners.controller.as_ref() != Some(listener) || listener.is_loopback() {
+        return bound;
+    }
+    let with_wildcard = || {
+        let all = listeners.broker.iter().cloned().chain([Endpoint { host: String::new(), ..listener.clone() }]);
+        all.map(|it| it.to_string()).collect::<Vec<_>>().join(",")
+    };
+    let (why, fallback) = match (bound, fallback) {
+        // Debian maps the machine's own name to 127.0.1.1.
+        (Ok(socket), fallback) if socket.local_addr().is_ok_and(|address| address.ip().is_loopback()) => {
+            let Some(fallback) = fallback else {
+                tracing::warn!(
+                    "listener {listener} is on loopback, because its host resolves to that: if other machines must \
+                     reach it, set listeners={}",
+                    with_wildcard()
+                );
+                return Ok(socket);
+            };
+            ("its host resolves to loopback".to_owned(), fallback)
+        }
+        (Err(BindError::Refused { error, .. }), Some(fallback)) => (error.to_string(), fallback),
+        (Err(BindError::Refused { listener, error }), None) => {
+            return Err(BindError::NotOwnAddress { listener, error, with_wildcard: with_wildcard() });
+        }
+        (bound, _) => return bound,
+    };
+    tracing::warn!("listener {listener} is not usable ({why}), so the node opens {fallback} on all interfaces");
+    bind_endpoint(fallback, listeners.is_ipv4_only)
+}
+
+fn bind_endpoint(listener: &Endpoint, is_ipv4_only: bool) -> Result<ListeningSocket, BindError> {
+    let bound = match listener.host.as_str() {
+        "" | "0.0.0.0" if is_ipv4_only => ListeningSocket::bind_address((Ipv4Addr::UNSPECIFIED, listener.port).into()),
+        host => ListeningSocket::bind(host, listener.port),
+    };
+    bound.map_err(|error| match error.kind() {
         io::ErrorKind::AddrInUse => BindError::InUse { listener: listener.clone(), port: listener.port },
         _ => BindError::Refused { listener: listener.clone(), error },
     })
@@ -31,23 +76,45 @@ pub fn bind(listener: &Endpoint) -> Result<ListeningSocket, BindError> {
 mod tests {
     use super::*;
 
-    fn endpoint(text: &str) -> Endpoint {
-        Endpoint::parse(text).unwrap()
+    fn bind_text(text: &str) -> Result<ListeningSocket, BindError> {
+        bind_endpoint(&Endpoint::parse(text).unwrap(), false)
+    }
+
+    fn listeners(variables: &[(&str, &str)]) -> ListenerMap {
+        let variables = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        raftsman_config::ServerConfig::load(None, &[], variables).unwrap().0.listeners
+    }
+
+    #[test]
+    fn an_added_controller_listener_falls_back_only_if_it_may() {
+        let mut map = listeners(&[("KAFKA_NODE_ID", "1"), ("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@192.0.2.1:9093")]);
+        let controller = map.controller.clone().unwrap();
+        map.controller_binding = ControllerBinding::Added { fallback: Endpoint::parse("CONTROLLER://127.0.0.1:0") };
+        assert!(bind(&map, &controller).unwrap().local_addr().unwrap().ip().is_loopback());
+        map.controller_binding = ControllerBinding::Added { fallback: None };
+        let error = bind(&map, &controller).unwrap_err().to_string();
+        assert!(error.contains("set listeners=PLAINTEXT://:9092,CONTROLLER://:9093"), "{error}");
+    }
+
+    #[test]
+    fn the_jvm_option_for_ipv4_keeps_ipv6_closed() {
+        let map = listeners(&[("KAFKA_PORT", "0"), ("KAFKA_OPTS", "-Djava.net.preferIPv4Stack=true")]);
+        assert!(bind(&map, &map.broker[0]).unwrap().local_addr().unwrap().is_ipv4());
     }
 
     #[test]
     fn the_error_for_a_port_in_use_names_the_port() {
-        let first = bind(&endpoint("PLAINTEXT://127.0.0.1:0")).unwrap();
+        let first = bind_text("PLAINTEXT://127.0.0.1:0").unwrap();
         let port = first.local_addr().unwrap().port();
         for host in ["127.0.0.1", ""] {
-            let error = bind(&endpoint(&format!("PLAINTEXT://{host}:{port}"))).unwrap_err().to_string();
+            let error = bind_text(&format!("PLAINTEXT://{host}:{port}")).unwrap_err().to_string();
             assert!(error.contains(&format!("port {port}")) && error.contains("in use"), "{error}");
         }
     }
 
     #[test]
     fn a_host_of_another_machine_is_refused() {
-        let error = bind(&endpoint("PLAINTEXT://192.0.2.1:0")).unwrap_err();
+        let error = bind_text("PLAINTEXT://192.0.2.1:0").unwrap_err();
         assert!(matches!(error, BindError::Refused { .. }), "{error}");
     }
 
@@ -55,7 +122,7 @@ mod tests {
     fn a_wildcard_takes_ipv4_and_ipv6() {
         let has_ipv6 = std::net::TcpListener::bind("[::1]:0").is_ok();
         for wildcard in ["A://:0", "A://0.0.0.0:0"] {
-            let bound = bind(&endpoint(wildcard)).unwrap();
+            let bound = bind_text(wildcard).unwrap();
             let port = bound.local_addr().unwrap().port();
             std::net::TcpStream::connect(("127.0.0.1", port)).unwrap();
             assert_eq!(std::net::TcpStream::connect(("::1", port)).is_ok(), has_ipv6, "{wildcard}");

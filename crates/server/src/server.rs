@@ -130,7 +130,7 @@ fn bind_all(config: &ServerConfig) -> Result<Vec<BoundListener>, BindError> {
     // Wildcards come last, so that they leave IPv6 to a listener that has the same port there.
     all.sort_by_key(|endpoint| endpoint.is_wildcard());
     all.into_iter()
-        .map(|endpoint| Ok(BoundListener { name: Arc::from(endpoint.name.as_str()), listener: bind(endpoint)? }))
+        .map(|it| Ok(BoundListener { name: Arc::from(it.name.as_str()), listener: bind(&config.listeners, it)? }))
         .collect()
 }
 

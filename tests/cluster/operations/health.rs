@@ -79,7 +79,7 @@ fn reordered_log_dirs_and_a_low_file_limit_are_named_and_change_nothing() {
 }
 
 #[test]
-fn an_address_that_is_shared_on_another_listener_is_not_ok() {
+fn a_loopback_address_that_is_shared_on_another_listener_fails_only_a_strict_check() {
     let protocols = ("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUTSIDE:PLAINTEXT");
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[protocols]));
     let shared = cluster.add_broker().free_address();
@@ -89,11 +89,22 @@ fn an_address_that_is_shared_on_another_listener_is_not_ok() {
         node.set("advertised.listeners", &format!("PLAINTEXT://{},OUTSIDE://{shared}", node.client_address));
     }
     cluster.start_nodes();
-    wait_for_health(cluster.node(1), false, &[&format!("share {shared}")]);
+    assert!(!wait_for_health(cluster.node(1), true, &["Node: 2"]).contains("share"));
+    assert_strict_check_fails(&cluster, &format!("share {shared}"));
+    for node in &mut cluster.nodes {
+        node.set("advertised.listeners", &format!("PLAINTEXT://{},OUTSIDE://outside.invalid:1", node.client_address));
+        node.restart();
+    }
+    wait_for_health(cluster.node(1), false, &["share outside.invalid:1"]);
+}
+
+fn assert_strict_check_fails(cluster: &ProcessCluster, text: &str) {
+    let mut health = start_tool(&cluster.nodes[0], "health --strict", |_| ());
+    assert!(!health.wait(PATIENCE).success() && health.output().contains(text), "{}", health.output());
 }
 
 #[test]
-fn health_is_not_ok_if_acls_hide_topics_or_the_quorum() {
+fn health_warns_if_acls_hide_topics_or_the_quorum() {
     let settings = [
         ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
         ("allow.everyone.if.no.acl.found", "true"),
@@ -108,7 +119,8 @@ fn health_is_not_ok_if_acls_hide_topics_or_the_quorum() {
         // The tool may fail to list the ACLs after it has denied itself that permission.
         let deny = format!("kafka-acls --add --deny-principal User:* --operation Describe {resource}");
         start_tool(cluster.node(1), &deny, |_| ()).wait(PATIENCE);
-        wait_for_health(cluster.node(1), false, &[text]);
+        wait_for_health(cluster.node(1), true, &["Warning: Permission denied", text]);
+        assert_strict_check_fails(&cluster, text);
     }
     run(&cluster, "health", &["--server-only"]);
 }

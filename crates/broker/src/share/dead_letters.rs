@@ -35,6 +35,8 @@ const PORTION_BYTES: usize = 1 << 20;
 
 /// Finds, creates and writes to the dead-letter topics of share groups.
 pub struct DeadLetterTopics {
+    node_id: BrokerId,
+    /// The values of the node's file, which dynamic settings override.
     prefix: String,
     creates: bool,
     max_message_bytes: usize,
@@ -62,6 +64,7 @@ struct Destination {
 impl DeadLetterTopics {
     pub fn new(config: &BrokerConfig, peers: Peers, create: Arc<TopicCreator>) -> DeadLetterTopics {
         DeadLetterTopics {
+            node_id: config.node_id,
             prefix: config.share.dead_letter_prefix.clone(),
             creates: config.share.creates_dead_letter_topics,
             max_message_bytes: config.message_max_bytes,
@@ -109,18 +112,20 @@ impl DeadLetterTopics {
         if name.is_empty() {
             return Err("the group has no errors.deadletterqueue.topic.name any more".to_owned());
         }
-        if name.starts_with("__") || !name.starts_with(&self.prefix) {
+        let dynamic = self.peers.image().broker_setting(self.node_id, node::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX);
+        let prefix = dynamic.as_ref().unwrap_or(&self.prefix);
+        if name.starts_with("__") || !name.starts_with(prefix) {
             return Err(format!(
-                "the name {name} is not allowed: it has to begin with {:?} (errors.deadletterqueue.topic.name.prefix), and not \
-                 with __",
-                self.prefix
+                "the name {name} is not allowed: it has to begin with {prefix:?} \
+                 (errors.deadletterqueue.topic.name.prefix), and not with __"
             ));
         }
         Ok(())
     }
 
     async fn create(&self, group: &Str, name: &str) -> Result<(), DeadLetterError> {
-        if !self.creates {
+        let key = node::ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE;
+        if !self.peers.image().broker_setting(self.node_id, key).unwrap_or(self.creates) {
             let reason =
                 format!("{name} does not exist, and errors.deadletterqueue.auto.create.topics.enable is not true");
             return Err(DeadLetterError::ForGood(reason));

@@ -1,4 +1,4 @@
-//! Whether each address leads to the expected broker and cluster.
+//! Whether each address leads to the expected broker and cluster, and which listeners lack authentication.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,13 +12,26 @@ use tokio::time::timeout;
 
 use super::quorum::Quorum;
 
-/// Returns a line for each problem. Probes the brokers, the other bootstrap `servers` and the missing voters.
-pub async fn ask(
-    client: &Client,
-    cluster: &ClusterDescription,
-    mut servers: BTreeSet<&str>,
-    quorum: &Quorum,
-) -> Vec<String> {
+/// The report's lines about addresses and listeners.
+#[derive(Debug, Default)]
+pub struct Nodes {
+    /// Addresses that do not lead to the expected broker or cluster.
+    pub problems: Vec<String>,
+    /// Loopback addresses that several brokers advertise on listeners that this check does not use.
+    /// Each machine has its own loopback interface, so local tools can use such a listener.
+    pub shared_loopback: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
+/// A broker's settings about its listeners. They are empty if they cannot be read.
+#[derive(Default)]
+struct Listeners {
+    advertised: String,
+    unauthenticated: String,
+}
+
+/// Probes the brokers, the other bootstrap `servers` and the missing voters.
+pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTreeSet<&str>, quorum: &Quorum) -> Nodes {
     let brokers = || cluster.brokers.iter().filter(|broker| !broker.is_fenced);
     servers.retain(|server| brokers().all(|broker| address_of(broker) != *server));
     let others =
@@ -30,14 +43,28 @@ pub async fn ask(
     let (of_brokers, of_others) =
         tokio::join!(join_all(brokers().map(|broker| probe(client, cluster, broker))), join_all(others));
     let mut addresses: Vec<_> = cluster.brokers.iter().map(|broker| (broker.node_id, address_of(broker))).collect();
-    let mut problems = Vec::new();
-    for (broker, probed) in brokers().zip(of_brokers) {
+    let (mut loopback, mut problems, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
+    for (id, probed) in brokers().map(|broker| broker.node_id).zip(of_brokers) {
         match probed {
-            Ok(listeners) => addresses.extend(explicit_addresses(&listeners).map(|at| (broker.node_id, at))),
+            Ok(Listeners { advertised, unauthenticated }) => {
+                for entry in explicit_entries(&advertised) {
+                    let list = if entry.is_loopback() { &mut loopback } else { &mut addresses };
+                    list.push((id, join_host_port(&entry.host, entry.port)));
+                }
+                warnings.extend((!unauthenticated.is_empty()).then(|| {
+                    format!("Warning: node {id} requires authentication, but not on these listeners: {unauthenticated}")
+                }));
+            }
             Err(problem) => problems.push(problem),
         }
     }
-    [shared_addresses(&addresses), problems, of_others.into_iter().flatten().collect()].concat()
+    let shared = shared_addresses(&addresses);
+    let shared_loopback = shared_addresses(&loopback).into_iter().filter(|line| !shared.contains(line)).collect();
+    Nodes {
+        problems: [shared, problems, of_others.into_iter().flatten().collect()].concat(),
+        shared_loopback,
+        warnings,
+    }
 }
 
 /// Whether the address accepts a TCP connection from this machine.
@@ -46,11 +73,11 @@ pub async fn is_reachable(client: &Client, host: &str, port: u16) -> bool {
     timeout(client.options().connect_timeout, connected).await.is_ok_and(|stream| stream.is_ok())
 }
 
-/// Returns a problem, or else the broker's `advertised.listeners`, which is empty if it cannot be read.
-async fn probe(client: &Client, cluster: &ClusterDescription, broker: &NodeDescription) -> Result<String, String> {
+/// Returns a problem, or else the broker's listeners.
+async fn probe(client: &Client, cluster: &ClusterDescription, broker: &NodeDescription) -> Result<Listeners, String> {
     let (id, address, options) = (broker.node_id, address_of(broker), client.options());
     if !is_reachable(client, &broker.host, broker.port.try_into().unwrap_or(0)).await {
-        return Ok(String::new());
+        return Ok(Listeners::default());
     }
     // A restarted broker is unfenced in the metadata until it registers again, but serves no requests.
     let Some(found) = cluster_id(&address, options.clone()).await else {
@@ -59,20 +86,27 @@ async fn probe(client: &Client, cluster: &ClusterDescription, broker: &NodeDescr
     if let Some(problem) = other_cluster(&address, &found, cluster) {
         return Err(problem);
     }
-    match timeout(options.request_timeout, client.broker_config(id, node::ADVERTISED_LISTENERS.name())).await {
-        Ok(Ok(Some(listeners))) => Ok(listeners),
+    let settings = async {
+        let [advertised, unauthenticated] = [node::ADVERTISED_LISTENERS, node::UNAUTHENTICATED_LISTENERS]
+            .map(|key| client.broker_config(id, key.name()));
+        tokio::try_join!(advertised, unauthenticated)
+    };
+    match timeout(options.request_timeout, settings).await {
+        Ok(Ok((advertised, unauthenticated))) => Ok(Listeners {
+            advertised: advertised.unwrap_or_default(),
+            unauthenticated: unauthenticated.unwrap_or_default(),
+        }),
         // A broker rejects requests for the settings of another broker.
         Ok(Err(error)) if error.code() == Some(ErrorCode::InvalidRequest) => {
             Err(format!("Wrong advertised.listeners: node {id} advertises {address}, where another broker responds"))
         }
-        _ => Ok(String::new()),
+        _ => Ok(Listeners::default()),
     }
 }
 
 /// Skips the listeners whose host or port each broker fills in for itself.
-fn explicit_addresses(listeners: &str) -> impl Iterator<Item = String> {
-    let explicit = listeners.split(',').filter_map(Endpoint::parse).filter(|it| !it.is_wildcard() && it.port != 0);
-    explicit.map(|it| join_host_port(&it.host, it.port))
+fn explicit_entries(listeners: &str) -> impl Iterator<Item = Endpoint> {
+    listeners.split(',').filter_map(Endpoint::parse).filter(|it| !it.is_wildcard() && it.port != 0)
 }
 
 /// `None` if the node does not respond, or has not joined a cluster.
@@ -106,8 +140,8 @@ mod tests {
     fn only_explicit_addresses_of_different_brokers_are_shared() {
         let brokers =
             [(1, "A://:1,B://h:0,C://one:3,D://one:3,E://Edge:5"), (2, "A://:1,B://h:0,C://two:3, F://edge:5")];
-        let addresses: Vec<_> =
-            brokers.into_iter().flat_map(|(id, all)| explicit_addresses(all).map(move |at| (id, at))).collect();
+        let addresses = |(id, all)| explicit_entries(all).map(move |it| (id, join_host_port(&it.host, it.port)));
+        let addresses: Vec<_> = brokers.into_iter().flat_map(addresses).collect();
         let shared = shared_addresses(&addresses);
         assert!(matches!(&shared[..], [only] if only.ends_with("share edge:5")), "{shared:?}");
     }

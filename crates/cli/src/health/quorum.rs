@@ -32,8 +32,8 @@ impl Quorum {
     pub fn is_well(&self) -> bool {
         match self {
             Quorum::Known { missing, .. } => missing.is_empty(),
-            Quorum::Unsupported(_) => true,
-            Quorum::Denied(_) | Quorum::Silent(_) => false,
+            Quorum::Denied(_) | Quorum::Unsupported(_) => true,
+            Quorum::Silent(_) => false,
         }
     }
 

@@ -1,38 +1,65 @@
-//! The listeners of a node whose configuration names none, or none for controllers, like files and
-//! compose environments written for ZooKeeper.
+//! The listeners that a node adds to its configuration, which may name none, or none for
+//! controllers, like files and Compose environments written for ZooKeeper.
 
 use raftsman_settings::node;
 
-use super::endpoint::Endpoint;
+use super::endpoint::{Endpoint, VoterAddress, is_loopback, parse_host_port};
+use super::legacy::LegacyAddress;
+use super::map::RolesWanted;
 use crate::input::Settings;
 
+const CLIENT_PORT: u16 = 9092;
 /// Ports for controllers are searched from here on.
 const CONTROLLER_PORT: u16 = 9093;
 
-/// Adds the listeners that `given` lacks. `given` is the value of `listeners` or its default, and
-/// `advertised` that of `advertised.listeners`.
-pub(super) fn complete(settings: &Settings, given: Vec<Endpoint>, advertised: &[Endpoint]) -> Vec<Endpoint> {
-    let names = settings.list(node::CONTROLLER_LISTENER_NAMES);
-    let is_controller = |listener: &Endpoint| names.iter().any(|name| name.eq_ignore_ascii_case(&listener.name));
-    let (controllers, mut clients): (Vec<Endpoint>, Vec<Endpoint>) = given.into_iter().partition(is_controller);
-    if !settings.is_given(node::LISTENERS) {
-        // As in Kafka's container images, each advertised listener is opened on its port. One with
-        // the default's name keeps the default port, because the advertised port may be a proxy's.
-        let is_unknown = |entry: &Endpoint| !is_controller(entry) && clients.iter().all(|l| l.name != entry.name);
-        if !clients.is_empty() && advertised.iter().any(is_unknown) {
-            let of_clients = advertised.iter().filter(|entry| !is_controller(entry));
-            clients = of_clients.map(|entry| Endpoint { host: String::new(), ..entry.clone() }).collect();
-        }
+/// The client listeners of a node without `listeners`. `advertised` has the client listeners'
+/// entries of `advertised.listeners`.
+pub(super) fn client_listeners(bound: &LegacyAddress, advertised: &[&Endpoint]) -> Vec<Endpoint> {
+    let host = bound.host.clone().unwrap_or_default();
+    // The advertised port of the default listener may be a proxy's.
+    if advertised.iter().all(|entry| entry.name == "PLAINTEXT") {
+        return vec![Endpoint { name: "PLAINTEXT".to_owned(), host, port: bound.port.unwrap_or(CLIENT_PORT) }];
     }
-    let controllers = match controllers.is_empty() && lacks_controllers(settings) {
-        // Nobody else connects to the controller of a cluster with one node.
-        true => names.first().map(|name| controller_listener(name, "127.0.0.1", &clients)).into_iter().collect(),
-        false if !settings.is_given(node::LISTENERS) => {
-            controllers.iter().map(|listener| controller_listener(&listener.name, &listener.host, &clients)).collect()
-        }
-        false => controllers,
+    // As in Kafka's container images, each advertised listener is opened on its port.
+    advertised.iter().map(|entry| Endpoint { host: host.clone(), ..(*entry).clone() }).collect()
+}
+
+/// The controller listener of a controller that has none in `listeners`: at the address where other
+/// nodes expect it, or on loopback if there are none. `None` if the user has to configure it.
+pub(super) fn controller_listener(
+    settings: &Settings,
+    (roles, name): (&RolesWanted, &str),
+    (clients, advertised): (&[Endpoint], &[Endpoint]),
+    own_host: impl Fn() -> String,
+) -> Option<Endpoint> {
+    let is_free = |port: u16| clients.iter().all(|listener| listener.port != port);
+    let voter = own_voter(settings).map(|voter| (voter.host, voter.port));
+    let is_voter = voter.as_ref().is_some_and(|(_, port)| is_free(*port));
+    if settings.is_given(node::LISTENERS) && !is_voter && !lacks_controllers(settings) {
+        return None;
+    }
+    let entry = advertised.iter().find(|entry| entry.name == name).map(|entry| (entry.host.clone(), entry.port));
+    let is_remote = |address: &&str| parse_host_port(address).is_some_and(|(host, _)| !is_loopback(&host));
+    let has_peers = !roles.broker || settings.list(node::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).iter().any(is_remote);
+    let (host, port) = match voter.or(entry) {
+        Some((host, port)) => (if host.is_empty() { own_host() } else { host }, Some(port).filter(|it| is_free(*it))),
+        None if has_peers => (own_host(), None),
+        None => ("127.0.0.1".to_owned(), None),
     };
-    clients.into_iter().chain(controllers).collect()
+    Some(Endpoint { name: name.to_owned(), host, port: port.unwrap_or_else(|| controller_port(clients)) })
+}
+
+/// The first port that no client listener has.
+pub(super) fn controller_port(clients: &[Endpoint]) -> u16 {
+    (CONTROLLER_PORT..).find(|port| clients.iter().all(|listener| listener.port != *port)).unwrap_or(CONTROLLER_PORT)
+}
+
+/// This node's entry in `controller.quorum.voters`.
+pub(crate) fn own_voter(settings: &Settings) -> Option<VoterAddress> {
+    let is_legacy = settings.is_given(node::BROKER_ID) && !settings.is_given(node::NODE_ID);
+    let node_id = settings.get(if is_legacy { node::BROKER_ID } else { node::NODE_ID })?;
+    let mut voters = settings.list(node::CONTROLLER_QUORUM_VOTERS).into_iter().filter_map(VoterAddress::parse);
+    voters.find(|voter| voter.node_id == node_id)
 }
 
 /// Whether nothing in the configuration is about controllers.
@@ -44,11 +71,4 @@ fn lacks_controllers(settings: &Settings) -> bool {
         node::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
     ];
     !keys.into_iter().any(|key| settings.is_given(key))
-}
-
-/// A listener on the first port that no client listener has.
-fn controller_listener(name: &str, host: &str, clients: &[Endpoint]) -> Endpoint {
-    let is_free = |port: &u16| clients.iter().all(|listener| listener.port != *port);
-    let port = (CONTROLLER_PORT..).find(is_free).unwrap_or(CONTROLLER_PORT);
-    Endpoint { name: name.to_ascii_uppercase(), host: host.to_owned(), port }
 }

@@ -3,6 +3,7 @@
 //! `controller.quorum.bootstrap.servers`.
 
 use std::fmt;
+use std::net::IpAddr;
 
 /// A listener's name and address.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,8 +36,21 @@ impl Endpoint {
 
     /// Whether the host means every address of the machine. Clients cannot connect to such a host.
     pub fn is_wildcard(&self) -> bool {
-        matches!(self.host.as_str(), "" | "0.0.0.0" | "::" | "0:0:0:0:0:0:0:0")
+        is_wildcard(&self.host)
     }
+
+    /// Whether the host is `localhost` or a loopback address. Other names are not resolved.
+    pub fn is_loopback(&self) -> bool {
+        is_loopback(&self.host)
+    }
+}
+
+pub(super) fn is_wildcard(host: &str) -> bool {
+    matches!(host, "" | "0.0.0.0" | "::" | "0:0:0:0:0:0:0:0")
+}
+
+pub(crate) fn is_loopback(host: &str) -> bool {
+    host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|it| it.to_canonical().is_loopback())
 }
 
 impl fmt::Display for Endpoint {

@@ -4,10 +4,14 @@
 
 use raftsman_settings::{List, Setting, node};
 
+use super::authentication::{authenticates, is_closed};
 use super::defaults;
 use super::endpoint::{Endpoint, parse_host_port};
+use super::legacy::{self, LegacyAddress};
 use super::protocols::Protocols;
 use crate::input::{ConfigError, Settings, Warning};
+
+const IPV4_ONLY: &str = "-Djava.net.preferIPv4Stack";
 
 /// A node's listeners: those for clients and brokers, and those for controllers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,6 +33,20 @@ pub struct ListenerMap {
     pub controller_advertised: Option<Endpoint>,
     /// The node's other listeners of `controller.listener.names`, each with its advertised address.
     pub secondary_controllers: Vec<(Endpoint, Endpoint)>,
+    pub controller_binding: ControllerBinding,
+    /// Whether wildcards leave out IPv6, as `-Djava.net.preferIPv4Stack=true` asks.
+    pub is_ipv4_only: bool,
+}
+
+/// Where the address of the quorum's controller listener comes from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ControllerBinding {
+    /// It is in `listeners`.
+    Configured,
+    /// The node added it. Its host may be that of a proxy, or resolve to loopback on this machine
+    /// only. The node then binds `fallback`, which exists only if it grants no access that the
+    /// node's other listeners deny.
+    Added { fallback: Option<Endpoint> },
 }
 
 /// The roles of the node whose listeners are derived.
@@ -43,17 +61,19 @@ impl ListenerMap {
     pub(crate) fn derive(
         settings: &Settings,
         roles: RolesWanted,
-        own_host: impl FnOnce(bool) -> String,
+        own_host: impl Fn(bool) -> String,
         warnings: &mut Vec<Warning>,
     ) -> Result<ListenerMap, ConfigError> {
-        let mut configured = match settings.is_given(node::ADVERTISED_LISTENERS) {
-            true => parse_list(settings, node::ADVERTISED_LISTENERS)?,
-            false => Vec::new(),
-        };
-        let listeners = defaults::complete(settings, parse_endpoints(settings, node::LISTENERS, &roles)?, &configured);
-        refuse_repeats(settings, &listeners)?;
+        let mut configured = parse_list(settings, node::ADVERTISED_LISTENERS)?;
         let controller_names: Vec<String> =
             settings.list(node::CONTROLLER_LISTENER_NAMES).iter().map(|name| name.to_ascii_uppercase()).collect();
+        let mut listeners = configured_listeners(settings, &roles, (&configured, &controller_names), warnings)?;
+        let lacks_controller = roles.controller && listeners.iter().all(|it| !controller_names.contains(&it.name));
+        let added = controller_names.first().filter(|_| lacks_controller).and_then(|name| {
+            defaults::controller_listener(settings, (&roles, name), (&listeners, &configured), || own_host(true))
+        });
+        listeners.extend(added.clone());
+        refuse_repeats(settings, &listeners)?;
         let mut protocols = Protocols::derive(settings, &controller_names)?;
         for listener in &listeners {
             protocols.require(settings, &listener.name)?;
@@ -62,6 +82,7 @@ impl ListenerMap {
             listeners.into_iter().partition(|listener| controller_names.contains(&listener.name));
         check_roles(settings, &roles, &controllers, &brokers, &controller_names)?;
         let inter_broker = inter_broker_listener(settings, &brokers, roles.broker)?;
+        configured.extend(legacy::advertised_entry(settings, &brokers, warnings)?);
         let is_requested = configured.iter().any(|entry| entry.host.is_empty());
         let mut own_host = OwnHost::new(|| own_host(is_requested));
         configured.iter_mut().filter(|entry| entry.host.is_empty()).for_each(|entry| entry.host = own_host.get());
@@ -79,7 +100,7 @@ impl ListenerMap {
         warnings.extend(protocols.warning().map(Warning::Assumed));
         warnings.extend(own_host.warning(&configured));
         let controller_advertised = controller.as_ref().map(|l| controller_endpoint(l, &configured, &mut own_host));
-        Ok(ListenerMap {
+        let map = ListenerMap {
             broker: brokers,
             advertised,
             protocols,
@@ -90,7 +111,22 @@ impl ListenerMap {
             secondary_controllers: controllers
                 .map(|it| (it.clone(), controller_endpoint(&it, &configured, &mut own_host)))
                 .collect(),
-        })
+            controller_binding: ControllerBinding::Configured,
+            is_ipv4_only: settings.java_options().get(IPV4_ONLY).is_some_and(|it| it.eq_ignore_ascii_case("true")),
+        };
+        let Some(added) = added else { return Ok(map) };
+        let fallback = map.fallback_for(settings, added)?;
+        Ok(ListenerMap { controller_binding: ControllerBinding::Added { fallback }, ..map })
+    }
+
+    /// The default of `listeners` on all interfaces, if the client listeners are no more restricted.
+    fn fallback_for(&self, settings: &Settings, added: Endpoint) -> Result<Option<Endpoint>, ConfigError> {
+        let is_restricted = settings.is_given(node::LISTENERS)
+            || added.is_loopback()
+            || !self.broker.iter().all(Endpoint::is_wildcard)
+            || (is_closed(settings, self)? && !authenticates(settings, self, &added.name)?);
+        let port = defaults::controller_port(&self.broker);
+        Ok((!is_restricted).then_some(Endpoint { host: String::new(), port, ..added }))
     }
 
     /// The names of this node's listeners, and of the one at which it reaches controllers.
@@ -144,15 +180,26 @@ impl<F: FnOnce() -> String> OwnHost<F> {
     }
 }
 
-fn parse_endpoints(settings: &Settings, key: Setting<List>, roles: &RolesWanted) -> Result<Vec<Endpoint>, ConfigError> {
-    let listeners = parse_list(settings, key)?;
-    if settings.is_given(key) {
-        return Ok(listeners);
+/// The value of `listeners`, or else the client listeners that other settings imply.
+fn configured_listeners(
+    settings: &Settings,
+    roles: &RolesWanted,
+    (advertised, controller_names): (&[Endpoint], &[String]),
+    warnings: &mut Vec<Warning>,
+) -> Result<Vec<Endpoint>, ConfigError> {
+    let bound = LegacyAddress::bound(settings, warnings)?;
+    if settings.is_given(node::LISTENERS) {
+        return parse_list(settings, node::LISTENERS);
     }
-    // The default has a listener for each role. Keep only those that this node's roles need.
-    let names = settings.list(node::CONTROLLER_LISTENER_NAMES);
-    let is_controller = |listener: &Endpoint| names.iter().any(|name| name.eq_ignore_ascii_case(&listener.name));
-    Ok(listeners.into_iter().filter(|l| if is_controller(l) { roles.controller } else { roles.broker }).collect())
+    if !roles.broker {
+        return Ok(Vec::new());
+    }
+    let of_clients: Vec<&Endpoint> = advertised.iter().filter(|it| !controller_names.contains(&it.name)).collect();
+    let clients = defaults::client_listeners(&bound, &of_clients);
+    if bound.port.is_some_and(|port| clients.iter().all(|listener| listener.port != port)) {
+        warnings.extend(legacy::ignored(settings, node::PORT, "the listeners use the ports of advertised.listeners"));
+    }
+    Ok(clients)
 }
 
 fn parse_list(settings: &Settings, key: Setting<List>) -> Result<Vec<Endpoint>, ConfigError> {

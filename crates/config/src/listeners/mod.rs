@@ -1,16 +1,21 @@
 //! A node's listeners: addresses, roles, TLS and SASL authentication.
 
+mod authentication;
 mod defaults;
 mod endpoint;
+mod legacy;
 mod map;
 mod protocols;
 mod sasl;
 mod tls;
 mod warnings;
 
+pub(super) use authentication::{is_closed, unauthenticated};
+pub(super) use defaults::own_voter;
+pub(super) use endpoint::is_loopback;
 pub use endpoint::{Endpoint, VoterAddress, join_host_port, parse_host_port};
-pub use map::ListenerMap;
 pub(super) use map::RolesWanted;
+pub use map::{ControllerBinding, ListenerMap};
 pub use sasl::client_login;
 #[cfg(test)]
 pub(super) use sasl::sasl_settings;

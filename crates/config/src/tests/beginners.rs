@@ -32,7 +32,7 @@ fn a_compose_environment_from_the_time_of_zookeeper_starts_a_node() {
         ("KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR", "1"),
     ];
     let (config, warnings) = load("", &env).unwrap();
-    assert_eq!(listeners(&config), ["PLAINTEXT://:29092", "PLAINTEXT_HOST://:9092", "CONTROLLER://:9093"]);
+    assert_eq!(listeners(&config), ["PLAINTEXT://:29092", "PLAINTEXT_HOST://:9092", "CONTROLLER://127.0.0.1:9093"]);
     assert_eq!(warnings.len(), 1, "{warnings:?}");
     assert!(warnings[0].contains("there is no ZooKeeper"), "{warnings:?}");
     // The same with listeners, and one of them on the usual port of controllers.
@@ -45,7 +45,7 @@ fn a_compose_environment_from_the_time_of_zookeeper_starts_a_node() {
 #[test]
 fn an_advertised_port_of_a_proxy_does_not_move_the_listener() {
     let (config, _) = load("", &[("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://example.org:30092")]).unwrap();
-    assert_eq!(listeners(&config), ["PLAINTEXT://:9092", "CONTROLLER://:9093"]);
+    assert_eq!(listeners(&config), ["PLAINTEXT://:9092", "CONTROLLER://127.0.0.1:9093"]);
 }
 
 #[test]

@@ -1,6 +1,8 @@
 mod beginners;
+mod exposure;
 mod security;
 mod tls;
+mod zookeeper_files;
 
 use std::path::{Path, PathBuf};
 

@@ -56,7 +56,7 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
     let controller = match &config.listeners.controller {
         Some(listener) => Some((
             barrier_service(config, &report, last, (&kafka, owner), may_upgrade)?,
-            bind(listener).map_err(TakeoverError::of)?,
+            bind(&config.listeners, listener).map_err(TakeoverError::of)?,
         )),
         None => None,
     };

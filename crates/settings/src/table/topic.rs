@@ -127,9 +127,11 @@ settings! {
     REDPANDA_VALUE_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "redpanda.value.subject.name.strategy",
         STRATEGY, none, Running, Live WhereSet;
         "Alias for confluent.value.subject.name.strategy."
-    REMOTE_COPY_LAG_BYTES: i64 = "remote.copy.lag.bytes", long(-1), "-1", Running, Live;
+    REMOTE_COPY_LAG_BYTES: i64 = "remote.copy.lag.bytes", long(-1), "-1", Running, Live,
+        &[same(node::LOG_REMOTE_COPY_LAG_BYTES)];
         "Bytes that stay on brokers before they are copied to remote storage."
-    REMOTE_COPY_LAG_MS: i64 = "remote.copy.lag.ms", long(-1), "0", Running, Live;
+    REMOTE_COPY_LAG_MS: i64 = "remote.copy.lag.ms", long(-1), "0", Running, Live,
+        &[same(node::LOG_REMOTE_COPY_LAG_MS)];
         "How long records stay on brokers before they are copied to remote storage."
     REMOTE_LOG_COPY_DISABLE: bool = "remote.log.copy.disable", BOOLEAN, "false", Running, Live;
         "Stops uploads to object storage. Uploaded records remain readable until they expire."

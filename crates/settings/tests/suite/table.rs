@@ -189,3 +189,13 @@ fn a_constant_reads_its_value_in_its_type() {
     assert_eq!(node::BROKER_RACK.value_in(&file), None);
     assert_eq!(topic::DURABILITY.default_value(), Some(Durability::Flushed));
 }
+
+#[test]
+fn remote_copy_lags_have_dynamic_broker_defaults() {
+    for name in ["remote.copy.lag.ms", "remote.copy.lag.bytes"] {
+        let of_brokers = format!("log.{name}");
+        assert_eq!(TopicConfig::defaulted_by(&of_brokers).map(|key| key.name), Some(name));
+        let is_allowed = |value| DynamicBrokerConfig::validate(&of_brokers, value, BrokerConfigScope::Cluster).is_ok();
+        assert_eq!([is_allowed("-1"), is_allowed("-2")], [true, false]);
+    }
+}

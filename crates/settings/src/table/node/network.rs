@@ -3,10 +3,22 @@ use crate::table::*;
 settings! {
     OfNode:
     LISTENERS: List = "listeners", LIST, "PLAINTEXT://:9092,CONTROLLER://:9093", NotYet, Live;
-        "Addresses to bind, as NAME://host:port. An empty host or 0.0.0.0 binds all IPv4 and IPv6 interfaces."
+        "Addresses to bind, as NAME://host:port. An empty host or 0.0.0.0 binds all IPv4 and IPv6 interfaces. \
+         A controller listener that is not set explicitly binds only the node's address among the voters, or loopback."
     ADVERTISED_LISTENERS: List = "advertised.listeners", LIST, none, AtStart, Live;
         "Address of each listener that is advertised to clients and other nodes. Required if it differs from the \
          bind address."
+    HOST_NAME: String = "host.name", TEXT, none, AtStart, Live WhereSet;
+        "Legacy address to bind for clients, used only if listeners is not set."
+    PORT: String = "port", TEXT, none, AtStart, Live WhereSet;
+        "Legacy port of the PLAINTEXT listener, used only if listeners is not set."
+    ADVERTISED_HOST_NAME: String = "advertised.host.name", TEXT, none, AtStart, Live WhereSet;
+        "Legacy advertised host of the PLAINTEXT listener, used only if advertised.listeners is not set."
+    ADVERTISED_PORT: String = "advertised.port", TEXT, none, AtStart, Live WhereSet;
+        "Legacy advertised port of the PLAINTEXT listener, used only if advertised.listeners is not set."
+    UNAUTHENTICATED_LISTENERS: List = "unauthenticated.listeners", LIST, none, AtStart, Live WhereSet;
+        "Reported by the node, which ignores a configured value: its listeners without authentication, if another \
+         listener requires authentication."
     LISTENER_SECURITY_PROTOCOL_MAP: String = "listener.security.protocol.map",
         TEXT, "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", NotYet, Live;
         "Security protocol of each listener, as NAME:PROTOCOL, with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL."

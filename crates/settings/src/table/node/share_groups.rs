@@ -3,10 +3,10 @@ use crate::table::*;
 settings! {
     OfNode:
     ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE: bool = "errors.deadletterqueue.auto.create.topics.enable",
-        BOOLEAN, "false", AtStart, Live;
+        BOOLEAN, "false", Running, Live;
         "Whether the dead-letter topic of a share group is created when it is missing."
     ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX: String = "errors.deadletterqueue.topic.name.prefix",
-        TEXT, "dlq.", AtStart, Live;
+        TEXT, "dlq.", Running, Live;
         "Required name prefix of dead-letter queue topics. Empty allows any name."
     GROUP_SHARE_ASSIGNORS: List = "group.share.assignors", LIST, "simple", AtStart, Idle;
         "Partition assignors for share groups."

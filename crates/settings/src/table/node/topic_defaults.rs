@@ -103,4 +103,8 @@ settings! {
         "Default for the topic setting local.retention.bytes."
     LOG_LOCAL_RETENTION_MS: i64 = "log.local.retention.ms", long(-2), "-2", Running, Live;
         "Default for the topic setting local.retention.ms."
+    LOG_REMOTE_COPY_LAG_BYTES: i64 = "log.remote.copy.lag.bytes", long(-1), "-1", Running, Live;
+        "Default for the topic setting remote.copy.lag.bytes."
+    LOG_REMOTE_COPY_LAG_MS: i64 = "log.remote.copy.lag.ms", long(-1), "0", Running, Live;
+        "Default for the topic setting remote.copy.lag.ms."
 }
