@@ -1,4 +1,4 @@
-# The image of docker-compose.yml: one static program and a small shell, for the architecture of the machine that builds it.
+# The image of docker-compose.yml: one static program, bash and BusyBox, for the architecture of the machine that builds it.
 #   docker build --file deploy/Dockerfile --tag raftsman:latest .
 # It uses no feature of BuildKit, because docker-compose 1.29 may build without it.
 

@@ -4,6 +4,8 @@
 OWN=/var/lib/raftsman
 # The defaults of Bitnami's image, of Confluent's, and of Apache's with and without variables.
 KAFKAS='/bitnami/kafka/data /var/lib/kafka/data /tmp/kafka-logs /tmp/kraft-combined-logs'
+# Where a new node puts its data on a volume of Bitnami's or Confluent's image, beside the directory that Kafka would use.
+BESIDE_KAFKA='/bitnami/kafka/raftsman /var/lib/kafka/data/raftsman'
 # A file in the directories of a node that began under the rules of these scripts.
 MARK=.image-rules
 
@@ -82,8 +84,12 @@ choose_directories() {
     fi
     directories=$(setting log.dirs LOG_DIRS),$(setting metadata.log.dir METADATA_LOG_DIR)
     directories=${directories%,}
+    for place in $BESIDE_KAFKA $OWN /kafka/data/raftsman-*; do
+        case ,$directories, in *,$place,*) continue ;; esac
+        if has_data "$place"; then warn "$place has a node's data, which is not used: this node uses $directories"; fi
+    done
     if any has_data "$directories"; then comes_from_kafka || warn_of_unused_data; return; fi
-    for place in $KAFKAS $(echo "${KAFKA_LOGS_DIRS-}" | tr , ' '); do
+    for place in $KAFKAS $BESIDE_KAFKA $OWN $(under_kafka) $(echo "${KAFKA_LOGS_DIRS-}" | tr , ' '); do
         if has_data "$place"; then
             fail "$place has a node's data, but this node would start empty in $directories: set log.dirs" \
                 "(KAFKA_LOG_DIRS) to $place, or do not mount it"
@@ -91,17 +97,21 @@ choose_directories() {
     done
 }
 
+# The images of wurstmeister and Debezium have a directory for each broker in /kafka, so brokers may share that volume.
+under_kafka() {
+    local id
+    id=$(setting node.id NODE_ID)
+    id=${id:-$(setting broker.id BROKER_ID)}
+    echo "/kafka/data/raftsman-${id:-1}"
+}
+
 choose_log_dirs() {
-    local new=$OWN named found='' place
-    for place in /var/lib/kafka/data /bitnami/kafka; do
-        if exists $place; then new=$place/raftsman; fi
-    done
+    local new named found='' place
     named=${KAFKA_LOGS_DIRS:-$(setting log.dirs LOG_DIRS)}
     named=${named:-$(setting log.dir LOG_DIR)}
-    if [ $new != $OWN ] && has_data $new; then
-        export KAFKA_LOG_DIRS=$new
-        return
-    fi
+    for place in $BESIDE_KAFKA $(under_kafka); do
+        if has_data "$place"; then export KAFKA_LOG_DIRS="$place" && return; fi
+    done
     for place in $KAFKAS; do
         if [ -z "$named" ] && has_data "$place"; then found=${found:+$found and }$place; fi
     done
@@ -110,12 +120,21 @@ choose_log_dirs() {
         *,$OWN,*) ;;
         *) if has_data $OWN; then found=${found:+$found and }$OWN; fi ;;
     esac
+    if [ -z "$found$named" ]; then
+        for place in /kafka/kafka-logs* "/kafka/data/$(under_kafka | cut -d- -f2-)"; do
+            if has_data "$place"; then found=${found:+$found and }$place; fi
+        done
+    fi
     case $found:$named in
         *' and '*:*) fail "$found each have a node's data: set KAFKA_CFG_LOG_DIRS to the one to use" ;;
         :*\$\{*) fail "log.dirs in $file has a placeholder: set KAFKA_LOG_DIRS to the directories" ;;
     esac
     # A file from outside of containers may name a directory that is on no volume.
-    if [ -n "$named" ] && { [ -n "$mounted" ] || any exists "$named"; }; then new=$named; fi
+    if [ -n "$named" ] && { [ -n "$mounted" ] || any exists "$named" || any is_usable "$named"; }; then
+        new=$named
+    else
+        new=$(new_directory)
+    fi
     export KAFKA_LOG_DIRS="${found:-$new}"
 }
 

@@ -1,6 +1,6 @@
-#!/bin/sh
+#!/bin/busybox sh
 # Runs a program of the image if there is one of that name, like `sh` or `kafka-topics`, else a command of Raftsman.
-# shellcheck source=/dev/null
+# shellcheck shell=dash source=/dev/null
 . /usr/local/lib/raftsman/variables.sh
 # raftsman.sh decides whether they count.
 export_variables_with_dashes DASHED_ /proc/$$/environ
@@ -11,5 +11,6 @@ for folder in /bitnami/kafka /var/lib/kafka/data; do
     fi
 done
 export PATH="/usr/local/lib/raftsman:$PATH"
-if command -v "$1" >/dev/null 2>&1; then exec "$@"; fi
+# BusyBox would prefer its own sh and nc to a name without a path. `link` is also a command of Raftsman.
+if [ "$1" != link ] && program=$(which -- "$1"); then shift && exec "$program" "$@"; fi
 exec raftsman "$@"

@@ -20,13 +20,15 @@ Statically linked builds also contain the GNU C Library, glibc (LGPL-2.1-or-late
 You may modify that library and link Raftsman with your version. To do so, install your glibc and run `cargo xtask dist`
 in Raftsman's source tree.
 
-The container image also contains BusyBox (GPL-2.0-only, https://busybox.net/) and Mozilla's CA certificates (MPL-2.0).
-BusyBox is a separate program, which is statically linked with its own copy of glibc.
+The container image also contains BusyBox (GPL-2.0-only, https://busybox.net/), GNU Bash (GPL-3.0-or-later,
+https://www.gnu.org/software/bash/) and Mozilla's CA certificates (MPL-2.0). BusyBox and Bash are separate programs.
+BusyBox is statically linked with its own copy of glibc. Bash uses the shared libraries of glibc and of ncurses
+(libtinfo, X11 license), which are in the image too.
 
 If you distribute these binaries, include this file and offer the following sources from the same place:
 
 - With a statically linked raftsman: the source of glibc, and the source of Raftsman and its crates for relinking.
-- With the image, in addition: the sources of BusyBox, of the glibc in BusyBox, and of the CA certificates.
+- With the image, in addition: the sources of BusyBox, of the glibc in BusyBox, of Bash, and of the CA certificates.
 
 These components come from the Linux distribution on which Raftsman was built. Its source packages include the
 distribution's patches and build configuration. To download one, enable that distribution's deb-src repositories and run
@@ -35,7 +37,7 @@ and at https://launchpad.net/ubuntu for Ubuntu.
 
 END
 
-packages='libc6-dev busybox-static ca-certificates'
+packages='libc6-dev busybox-static bash libtinfo6 ca-certificates'
 [ ! -f /etc/os-release ] || sed -n 's/^PRETTY_NAME=/Distribution: /p' /etc/os-release
 for package in $packages; do
     # shellcheck disable=SC2016 # dpkg-query expands these fields
@@ -56,7 +58,7 @@ show() {
     fi
 }
 
-for name in LGPL-2.1 GPL-2 MPL-2.0; do
+for name in LGPL-2.1 GPL-2 GPL-3 MPL-2.0; do
     [ ! -f "/usr/share/common-licenses/$name" ] || show "$name" "/usr/share/common-licenses/$name"
 done
 for package in $packages; do

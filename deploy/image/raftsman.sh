@@ -1,7 +1,13 @@
-#!/bin/sh
+#!/bin/busybox sh
 # The `raftsman` of the entrypoint and the start scripts. A command that works on a node's directories gets the settings, the
 # directories and the user that Kafka had in the image of Apache, Confluent or Bitnami. docs/image.md has the rules.
 # shellcheck shell=dash source=/dev/null
+# Unlike BusyBox, bash cannot unset a variable with a dash in its name, and would pass it on to the node.
+# shellcheck disable=SC3028
+if [ -n "${BASH_VERSION-}" ]; then
+    unset BASH_VERSION
+    exec /bin/busybox sh -c '. /usr/local/lib/raftsman/raftsman' "$0" "$@"
+fi
 set -e
 program=/usr/local/bin/raftsman
 command=${1-}
@@ -14,6 +20,15 @@ case "$command: $* " in
     server:* | takeover:* | kafka-server-start:* | kafka-storage:*" format "* | kafka-run-class:*" kafka.Kafka "*) ;;
     *) exec $program "$@" ;;
 esac
+
+case $command in server | kafka-server-start | kafka-run-class) is_start=true ;; *) is_start=false ;; esac
+
+# run COMMAND...: as process 1 the node inherits orphans, such as the one that each `timeout` of a health check leaves. The kernel
+# reaps them if SIGCHLD is ignored, which BusyBox cannot arrange.
+run() {
+    if $is_start && [ $$ = 1 ]; then exec /bin/bash -pc 'trap "" CHLD && exec "$@"' raftsman "$@"; fi
+    exec "$@"
+}
 
 file='' overrides=''
 for word in "$@"; do
@@ -29,11 +44,14 @@ done
 
 . /usr/local/lib/raftsman/variables.sh
 . /usr/local/lib/raftsman/directories.sh
+. /usr/local/lib/raftsman/volumes.sh
+. /usr/local/lib/raftsman/topics.sh
 if is_from_earlier_image; then
     warn_of_unused_data
+    warn_of_unused_volume
     # Kafka's tools were links to the program, so no shell dropped these variables.
     case $0 in */bin/*) export_variables_with_dashes '' /proc/$$/environ ;; esac
-    exec $program "$@"
+    run $program "$@"
 fi
 keep_variables_with_dashes
 read_bitnamis_files
@@ -41,6 +59,12 @@ mounted=''
 if [ -z "$file" ]; then find_mounted_file; fi
 choose_directories
 translate_variables
+if $is_start; then
+    warn_of_unused_volume
+    track_anonymous_volume
+    if [ -n "${KAFKA_CREATE_TOPICS-}" ]; then create_topics & fi
+fi
+unset KAFKA_CREATE_TOPICS KAFKA_CREATE_TOPICS_SEPARATOR
 
 if comes_from_kafka; then
     refuse_two_values
@@ -57,7 +81,7 @@ if [ "$(id -u)" != 0 ]; then
 elif comes_from_kafka && [ "${owner%:*}" != 0 ]; then
     # Without namespaces `nsenter` only sets the ids, which need not be in /etc/passwd.
     nsenter -S "${owner%:*}" -G "${owner#*:}" true || fail "cannot become the owner of Kafka's data: $(user_line)"
-    exec nsenter -S "${owner%:*}" -G "${owner#*:}" -- $program "$@"
+    run nsenter -S "${owner%:*}" -G "${owner#*:}" -- $program "$@"
 fi
-case $command in server | kafka-server-start | kafka-run-class) comes_from_kafka || mark_directories ;; esac
-exec $program "$@"
+if $is_start; then comes_from_kafka || mark_directories; fi
+run $program "$@"

@@ -90,7 +90,7 @@ translate_variables() {
     for name in NODE_ID CONTROLLER_QUORUM_VOTERS CONTROLLER_QUORUM_BOOTSTRAP_SERVERS; do
         value=$(value_of "KAFKA_${name}_COMMAND")
         [ -n "$value" ] || continue
-        value=$(sh -c "$value") || fail "KAFKA_${name}_COMMAND has failed: set KAFKA_CFG_$name instead"
+        value=$(/bin/bash -c "$value") || fail "KAFKA_${name}_COMMAND has failed: set KAFKA_CFG_$name instead"
         export "KAFKA_CFG_$name=$value"
         unset "KAFKA_${name}_COMMAND"
     done

@@ -23,6 +23,11 @@ apt_install() {
     || lack "installing $1 failed, see $target/apt.log"
 }
 
+# The container image is built from it.
+static_busybox() {
+  if ! command -v busybox >/dev/null || ldd "$(command -v busybox)" >/dev/null 2>&1; then apt_install busybox-static; fi
+}
+
 # conda_install FOLDER PACKAGE...
 conda_install() {
   stamp=$target/$1-$(sha256sum <<<"$*" | cut -c1-12)
@@ -119,6 +124,7 @@ case $1 in
     command -v ip >/dev/null || apt_install iproute2
     command -v iptables >/dev/null || apt_install iptables
     command -v mkfs.ext4 >/dev/null || apt_install e2fsprogs
+    static_busybox
     ;;
   namespaces)
     command -v ip >/dev/null || apt_install iproute2
@@ -130,7 +136,7 @@ case $1 in
   docker)
     command -v dockerd >/dev/null || apt_install docker.io
     command -v docker-compose >/dev/null || apt_install docker-compose
-    if ! command -v busybox >/dev/null || ldd "$(command -v busybox)" >/dev/null 2>&1; then apt_install busybox-static; fi
+    static_busybox
     # The tests use this folder as DOCKER_CONFIG. Debian 12 has no Compose 2, so its plugins may have to come from conda-forge.
     plugins=$target/docker-config/cli-plugins
     mkdir -p "$plugins"

@@ -8,7 +8,7 @@ if ! docker image inspect "$image" >/dev/null 2>&1; then
   cargo fetch --quiet --locked --target host-tuple
   toolchain=$(rustc --print sysroot)
   crates=${CARGO_HOME:-$HOME/.cargo}
-  packages=$(apt-cache depends --recurse --installed --important gcc libc6-dev busybox-static coreutils dash sed | grep '^[a-z]')
+  packages=$(apt-cache depends --recurse --installed --important gcc libc6-dev libc-bin bash busybox-static coreutils dash grep sed | grep '^[a-z]')
   {
     # These are links into /usr, through which dpkg names some files.
     ls -d /bin /lib /lib64 2>/dev/null || true

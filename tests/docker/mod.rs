@@ -1,10 +1,13 @@
 //! `docker compose up` on a fresh checkout: with an image of the program under test, and in a long
 //! run with `deploy/Dockerfile` and a builder image that `builder.sh` makes on this machine. Each is
 //! one test, because the nodes have fixed ports.
-//! [`start`] tries the image's scripts without Docker.
+//! [`start`], [`volumes`] and [`scripts`] try the image without Docker.
 
 mod checkout;
+mod container;
+mod scripts;
 mod start;
+mod volumes;
 
 use std::net::TcpListener;
 
@@ -51,6 +54,8 @@ fn run_clusters(checkout: &Checkout) {
     checkout.run("docker compose start");
     librdkafka_loses_nothing(checkout);
     check_logs(checkout, "docker compose");
+    checkout.run("docker compose down --timeout 1");
+    files_for_other_images_keep_their_data(checkout);
     checkout.remove_everything();
 
     up(checkout, "docker-compose");
@@ -111,6 +116,30 @@ fn librdkafka_loses_nothing(checkout: &Checkout) {
     reader.args([BOOTSTRAP, topic, "readers"]);
     let verdict = history.judge(&read_all(reader));
     assert!(verdict.is_clean(), "{verdict}");
+}
+
+/// Each file has an application that waits for its brokers' health checks, writes a record and reads all records.
+fn files_for_other_images_keep_their_data(checkout: &Checkout) {
+    let styles = ["apache", "bitnami", "confluent", "wurstmeister"];
+    let files = styles.map(|style| format!("--file tests/docker/compose/{style}.yml")).join(" ");
+    let applications = styles.map(|style| format!("{style}-application"));
+    for (run, expected) in [(1, "record 1\n"), (2, "record 1\nrecord 2\n")] {
+        let compose = format!("RUN={run} docker compose {files}");
+        checkout.run(&format!("{compose} up --detach"));
+        for application in &applications {
+            let printed = checkout.run(&format!(
+                "id=$({compose} ps --all --quiet {application}) && timeout 120 docker wait $id && docker logs $id"
+            ));
+            assert!(printed.starts_with("0\n") && printed.ends_with(expected), "{application}: {printed}");
+        }
+        let logs = checkout.run(&format!("{compose} logs --no-color"));
+        assert!(crash_in(&logs).is_none() && !logs.contains("is lost when"), "{logs}");
+        // Each `timeout` of its health check leaves an orphan.
+        let processes = checkout.run(&format!("{compose} exec -T apache ps -o stat,ppid"));
+        assert!(!processes.lines().any(|line| line.split_whitespace().eq(["Z", "1"])), "{processes}");
+        checkout.run(&format!("{compose} down --timeout 1"));
+    }
+    checkout.run(&format!("RUN=0 docker compose {files} down --volumes"));
 }
 
 /// Follows `docs/security/tls.md`.

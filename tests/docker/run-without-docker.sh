@@ -1,10 +1,16 @@
 #!/usr/bin/env bash
 # Runs a command in the files of the image as a container would, with its own mounts, processes and network. Needs root.
-# usage: run-without-docker.sh FOLDER PROGRAM USER:GROUP [NAME=VALUE...] COMMAND...    PROGRAM takes the place of Raftsman's.
+# usage: run-without-docker.sh FOLDER PROGRAM USER:GROUP [--volume SOURCE PATH]... [NAME=VALUE...] COMMAND...
+# PROGRAM takes the place of Raftsman's.
 set -euo pipefail
 if [ $$ != 1 ]; then exec unshare --mount --pid --net --uts --fork --kill-child bash "$0" "$@"; fi
 root=$1 program=$2 user=$3
 shift 3
+while [ "$1" = --volume ]; do
+  mkdir -p "$root$3"
+  mount --bind "$2" "$root$3"
+  shift 3
+done
 variables=(PATH=/usr/local/bin:/opt/kafka/bin:/usr/bin:/bin:/usr/sbin KAFKA_LOG_DIRS=/var/lib/raftsman)
 while [[ $1 == *=* ]]; do
   variables+=("$1")

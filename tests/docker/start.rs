@@ -2,85 +2,11 @@
 //! run in the image's own files, without Docker.
 
 use std::fs;
-use std::os::unix::fs::{PermissionsExt, chown};
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 
-use raftsman_testkit::{Certificates, Need, raftsman_binary, repository, require, skip};
-use tempfile::TempDir;
+use raftsman_testkit::{Certificates, raftsman_binary};
 
-use crate::compat::clients::succeed;
-
-/// Takes the place of Raftsman, and prints what it was given.
-const REPORTER: &str = "#!/bin/sh\necho \"user=$(id -u):$(id -g)\"\necho \"words=$*\"\nenv\n";
-const ROOT: &str = "0:0";
-const SERVER: [&str; 2] = ["/entrypoint.sh", "server"];
-const JOINED: &str = "version=1\nraftsman.joined=true\n";
-
-struct Container {
-    folder: TempDir,
-    program: PathBuf,
-}
-
-impl Container {
-    fn new() -> Container {
-        require(&[Need::Root]);
-        if !Path::new("/bin/busybox").exists() {
-            skip("the image needs the package busybox-static");
-        }
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let program = folder.path().join("reporter");
-        fs::write(&program, REPORTER).expect("the program is written");
-        fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("the program can be run");
-        let mut assemble = Command::new("sh");
-        assemble.arg(repository().join("deploy/image/assemble.sh"));
-        assemble.arg(&program).arg("/bin/busybox").arg(folder.path().join("root"));
-        succeed(assemble);
-        Container { folder, program }
-    }
-
-    fn path(&self, path: &str) -> PathBuf {
-        self.folder.path().join(format!("root{path}"))
-    }
-
-    fn write(&self, path: &str, text: &str) {
-        fs::create_dir_all(self.path(path).parent().expect("a file has a folder")).expect("the folder is made");
-        fs::write(self.path(path), text).expect("the file is written");
-    }
-
-    fn with_kafka_in(self, directory: &str, user: u32, group: u32) -> Container {
-        self.write(&format!("{directory}/meta.properties"), "version=1\n");
-        self.write(&format!("{directory}/__cluster_metadata-0/00000000000000000000.log"), "");
-        for name in ["", "meta.properties"] {
-            chown(self.path(directory).join(name), Some(user), Some(group)).expect("root changes owners");
-        }
-        self
-    }
-
-    /// Returns all that was printed.
-    fn run(&self, user: &str, variables: &[&str], command: &[&str]) -> Result<String, String> {
-        let mut run = Command::new("bash");
-        run.arg(repository().join("tests/docker/run-without-docker.sh")).arg(self.path("")).arg(&self.program);
-        let output = run.arg(user).args(variables).args(command).output().expect("bash runs");
-        let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        if output.status.success() { Ok(printed) } else { Err(printed) }
-    }
-}
-
-#[track_caller]
-fn assert_started(result: Result<String, String>, lines: &[&str]) -> String {
-    let printed = result.expect("the container starts");
-    for line in lines {
-        assert!(printed.lines().any(|printed| printed == *line), "no {line} in {printed}");
-    }
-    printed
-}
-
-#[track_caller]
-fn assert_refused(result: Result<String, String>, text: &str) {
-    let printed = result.expect_err("the container is refused");
-    assert!(printed.contains(text), "no {text} in {printed}");
-}
+use super::container::{Container, JOINED, REPORTER, ROOT, SERVER, assert_refused, assert_started};
 
 #[test]
 #[ignore = "needs root"]
@@ -272,7 +198,7 @@ try 9094 security.protocol=SSL || echo 'refused: no certificate'
 #[test]
 #[ignore = "needs root"]
 fn bitnamis_variables_close_a_node() {
-    let container = Container { program: raftsman_binary(), ..Container::new() };
+    let container = Container::new().with_program(raftsman_binary());
     let certificates = Certificates::create(&container.path("/authority"));
     let read = |path: PathBuf| fs::read_to_string(path).unwrap();
     let node = read(certificates.issue("node", &["localhost", "node"]));

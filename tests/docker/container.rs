@@ -1,0 +1,103 @@
+//! The files of the image, entered without Docker.
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt, chown};
+use std::path::PathBuf;
+use std::process::Command;
+
+use raftsman_testkit::{Need, repository, require};
+use tempfile::TempDir;
+
+use crate::compat::clients::succeed;
+
+/// Takes the place of Raftsman, and prints what it was given.
+pub const REPORTER: &str = "#!/bin/sh\necho \"user=$(id -u):$(id -g)\"\necho \"words=$*\"\nenv\n";
+pub const ROOT: &str = "0:0";
+pub const SERVER: [&str; 2] = ["/entrypoint.sh", "server"];
+pub const JOINED: &str = "version=1\nraftsman.joined=true\n";
+
+pub struct Container {
+    folder: TempDir,
+    program: PathBuf,
+    /// Where each volume is, and where it is mounted.
+    volumes: Vec<(PathBuf, String)>,
+}
+
+impl Container {
+    pub fn new() -> Container {
+        require(&[Need::Root]);
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let program = folder.path().join("reporter");
+        fs::write(&program, REPORTER).expect("the program is written");
+        fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("the program can be run");
+        let mut assemble = Command::new("sh");
+        assemble.arg(repository().join("deploy/image/assemble.sh"));
+        assemble.arg(&program).arg("/bin/busybox").arg(folder.path().join("root"));
+        succeed(assemble);
+        Container { folder, program, volumes: Vec::new() }
+    }
+
+    pub fn with_program(self, program: PathBuf) -> Container {
+        Container { program, ..self }
+    }
+
+    /// Mounts a volume, which is laid out as Docker does, in place of any other at that path. Returns its directory.
+    pub fn mount(&mut self, name: &str, path: &str) -> PathBuf {
+        let source = self.folder.path().join(format!("volumes/{name}/_data"));
+        fs::create_dir_all(&source).expect("the volume is made");
+        self.volumes.retain(|(_, other)| other != path);
+        self.volumes.push((source.clone(), path.to_owned()));
+        source
+    }
+
+    /// Removes the volume at a path. Its mount point stays, as an empty directory that is on no volume.
+    pub fn unmount(&mut self, path: &str) {
+        self.volumes.retain(|(_, other)| other != path);
+    }
+
+    pub fn path(&self, path: &str) -> PathBuf {
+        self.folder.path().join(format!("root{path}"))
+    }
+
+    pub fn write(&self, path: &str, text: &str) {
+        fs::create_dir_all(self.path(path).parent().expect("a file has a folder")).expect("the folder is made");
+        fs::write(self.path(path), text).expect("the file is written");
+    }
+
+    pub fn with_kafka_in(self, directory: &str, user: u32, group: u32) -> Container {
+        self.write(&format!("{directory}/meta.properties"), "version=1\n");
+        self.write(&format!("{directory}/__cluster_metadata-0/00000000000000000000.log"), "");
+        for name in ["", "meta.properties"] {
+            chown(self.path(directory).join(name), Some(user), Some(group)).expect("root changes owners");
+        }
+        self
+    }
+
+    /// Returns all that was printed.
+    pub fn run(&self, user: &str, variables: &[&str], command: &[&str]) -> Result<String, String> {
+        let mut run = Command::new("bash");
+        run.arg(repository().join("tests/docker/run-without-docker.sh")).arg(self.path("")).arg(&self.program);
+        run.arg(user);
+        for (source, path) in &self.volumes {
+            run.arg("--volume").arg(source).arg(path);
+        }
+        let output = run.args(variables).args(command).output().expect("bash runs");
+        let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        if output.status.success() { Ok(printed) } else { Err(printed) }
+    }
+}
+
+#[track_caller]
+pub fn assert_started(result: Result<String, String>, lines: &[&str]) -> String {
+    let printed = result.expect("the container starts");
+    for line in lines {
+        assert!(printed.lines().any(|printed| printed == *line), "no {line} in {printed}");
+    }
+    printed
+}
+
+#[track_caller]
+pub fn assert_refused(result: Result<String, String>, text: &str) {
+    let printed = result.expect_err("the container is refused");
+    assert!(printed.contains(text), "no {text} in {printed}");
+}
