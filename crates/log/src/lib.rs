@@ -107,8 +107,8 @@ pub use fs::OpenFiles;
 pub use index::AbortedTransaction;
 pub use journal::{Journal, JournalCommit};
 pub use log::{
-    AppendInfo, DeletedSegments, GroupTicket, JournalTicket, Log, LogOpening, OpeningWork, PreviousShutdown, ReadData,
-    Recovery, SegmentSpan, SegmentTime, TimestampLookup,
+    AppendInfo, DeletedSegments, GroupTicket, JournalTicket, LargestTimestamp, Log, LogOpening, OpeningWork,
+    PreviousShutdown, ReadData, Recovery, SegmentScan, SegmentSpan, SegmentTime, TimestampLookup,
 };
 pub use metrics::DirectoryMetrics;
 pub use producer::{ActiveProducer, TransactionMarker};

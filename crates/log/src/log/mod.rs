@@ -31,7 +31,7 @@ pub use open::{LogOpening, OpeningWork, PreviousShutdown};
 pub use reading::ReadData;
 pub use recovery::Recovery;
 pub use retention::{DeletedSegments, SegmentSpan};
-pub use timestamps::{SegmentTime, TimestampLookup};
+pub use timestamps::{LargestTimestamp, SegmentScan, SegmentTime, TimestampLookup};
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use raftsman_records::{BatchHeader, RecordBatch};
+use raftsman_records::{BatchError, BatchHeader, RecordBatch};
 use raftsman_types::{LeaderEpoch, Offset};
 
 use super::Log;
@@ -11,6 +11,9 @@ use crate::fs::File;
 use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::{LOOKUP_BLOCK_BYTES, Segment};
 use crate::storage::LogStorage;
+
+/// Offset, timestamp and leader epoch.
+type FoundRecord = (Offset, i64, LeaderEpoch);
 
 /// A segment as ListOffsets before Kafka 0.10.1 returns it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,12 +59,35 @@ impl Log {
     /// # Errors
     /// Damage or storage.
     pub fn max_timestamp(&self) -> Result<Option<(Offset, i64)>, ReadError> {
-        self.check_online()?;
-        let Some(largest) = self.largest_timestamp() else { return Ok(None) };
+        let mut search = LargestTimestamp::default();
+        while let Some(scan) = self.next_scan(&mut search)? {
+            search.add(scan.largest()?);
+        }
+        let Some(largest) = search.found() else { return Ok(None) };
         Ok(self.offset_for_timestamp(largest)?.map(|(offset, timestamp, _)| (offset, timestamp)))
     }
 
-    /// Milliseconds since 1970; `None` if no record has a timestamp.
+    /// The next segment that may have a larger timestamp than `search` has found. The caller scans
+    /// it without the log.
+    ///
+    /// # Errors
+    /// Corruption or storage.
+    pub fn next_scan(&self, search: &mut LargestTimestamp) -> Result<Option<SegmentScan>, ReadError> {
+        self.check_online()?;
+        let rank = |segment: &&Segment| (segment.max_timestamp, segment.base_offset);
+        loop {
+            let larger = self.segments.iter().filter(|it| it.size > 0 && Some(it.max_timestamp) > search.largest);
+            let unscanned = larger.filter(|it| search.previous.is_none_or(|previous| rank(it) < previous));
+            let Some(segment) = unscanned.max_by_key(rank) else { return Ok(None) };
+            search.previous = Some(rank(&segment));
+            let Some(whole) = self.lookup_in(&self.storage, segment, i64::MIN)? else { continue };
+            let of_bound = self.lookup_in(&self.storage, segment, segment.max_timestamp)?;
+            return Ok(Some(SegmentScan { of_bound, whole }));
+        }
+    }
+
+    /// An upper bound of the timestamps, in milliseconds since 1970. The record that had this
+    /// timestamp may have been deleted. `None` if no record has a timestamp.
     pub fn largest_timestamp(&self) -> Option<i64> {
         let largest = self.segments.iter().filter(|segment| segment.size > 0).map(|s| s.max_timestamp).max();
         largest.filter(|timestamp| *timestamp >= 0)
@@ -96,23 +122,95 @@ impl Log {
     ) -> Result<Option<TimestampLookup>, ReadError> {
         let later = self.segments.iter().filter(|segment| after.is_none_or(|after| segment.base_offset > after));
         for segment in later.filter(|segment| segment.size > 0 && segment.max_timestamp >= timestamp) {
-            let file = segment.reader(storage)?;
-            // Strictly before, because records with the same timestamp may precede the index
-            // entry's batch.
-            let from = segment.floor_offset_for_timestamp(storage, &*file, timestamp.saturating_sub(1))?;
-            let Some(found) = segment.find(storage, &*file, from.max(self.log_start_offset))? else { continue };
-            return Ok(Some(TimestampLookup {
-                file: segment.reader(&self.storage)?,
-                path: segment.path(&self.storage),
-                segment: segment.base_offset,
-                position: found.position,
-                size: segment.size,
-                log_start_offset: self.log_start_offset,
-                generation: self.generation,
-                timestamp,
-            }));
+            if let Some(lookup) = self.lookup_in(storage, segment, timestamp)? {
+                return Ok(Some(lookup));
+            }
         }
         Ok(None)
+    }
+
+    /// `None` if the segment has no batch after the log start offset.
+    fn lookup_in(
+        &self,
+        storage: &LogStorage,
+        segment: &Segment,
+        timestamp: i64,
+    ) -> Result<Option<TimestampLookup>, ReadError> {
+        let file = segment.reader(storage)?;
+        // Strictly before, because records with the same timestamp may precede the index
+        // entry's batch.
+        let from = segment.floor_offset_for_timestamp(storage, &*file, timestamp.saturating_sub(1))?;
+        let Some(found) = segment.find(storage, &*file, from.max(self.log_start_offset))? else { return Ok(None) };
+        Ok(Some(TimestampLookup {
+            file: segment.reader(&self.storage)?,
+            path: segment.path(&self.storage),
+            segment: segment.base_offset,
+            position: found.position,
+            size: segment.size,
+            log_start_offset: self.log_start_offset,
+            generation: self.generation,
+            timestamp,
+        }))
+    }
+}
+
+/// The state of a search for the largest timestamp among the records that are not deleted.
+/// Segments are scanned in descending order of their upper bounds.
+#[derive(Debug, Default)]
+pub struct LargestTimestamp {
+    largest: Option<i64>,
+    /// The upper bound and base offset of the segment that was scanned last.
+    previous: Option<(i64, Offset)>,
+}
+
+impl LargestTimestamp {
+    /// Takes the result of [`SegmentScan::largest`].
+    pub fn add(&mut self, of_segment: Option<i64>) {
+        self.largest = self.largest.max(of_segment);
+    }
+
+    /// `None` if no record has a timestamp.
+    pub fn found(&self) -> Option<i64> {
+        self.largest.filter(|timestamp| *timestamp >= 0)
+    }
+}
+
+/// Finds the largest timestamp in one segment.
+#[derive(Debug)]
+pub struct SegmentScan {
+    /// Looks for a record with the segment's upper bound, which usually exists.
+    of_bound: Option<TimestampLookup>,
+    whole: TimestampLookup,
+}
+
+impl SegmentScan {
+    /// Waits for the disk, like [`TimestampLookup::find`].
+    ///
+    /// # Errors
+    /// Corruption or storage.
+    pub fn largest(&self) -> Result<Option<i64>, ReadError> {
+        if let Some((_, timestamp, _)) = self.of_bound.as_ref().map_or(Ok(None), TimestampLookup::find)? {
+            return Ok(Some(timestamp));
+        }
+        let mut largest = None;
+        self.whole.scan(&mut |batch| {
+            let header = batch.header();
+            if header.base_offset >= self.whole.log_start_offset && header.record_count > 0 {
+                largest = largest.max(Some(header.max_timestamp));
+                return Ok(None);
+            }
+            for record in batch.records() {
+                let record = record?;
+                largest = largest.max((record.offset >= self.whole.log_start_offset).then_some(record.timestamp));
+            }
+            Ok(None)
+        })?;
+        Ok(largest)
+    }
+
+    /// For [`Log::is_still_valid`].
+    pub fn lookup(&self) -> &TimestampLookup {
+        &self.whole
     }
 }
 
@@ -138,7 +236,25 @@ impl TimestampLookup {
     ///
     /// # Errors
     /// Damage or storage.
-    pub fn find(&self) -> Result<Option<(Offset, i64, LeaderEpoch)>, ReadError> {
+    pub fn find(&self) -> Result<Option<FoundRecord>, ReadError> {
+        self.scan(&mut |batch| {
+            if batch.header().max_timestamp >= self.timestamp {
+                for record in batch.records() {
+                    let record = record?;
+                    if record.timestamp >= self.timestamp && record.offset >= self.log_start_offset {
+                        return Ok(Some((record.offset, record.timestamp, batch.header().partition_leader_epoch)));
+                    }
+                }
+            }
+            Ok(None)
+        })
+    }
+
+    /// Passes each batch to `visit` until it returns a record.
+    fn scan(
+        &self,
+        visit: &mut dyn FnMut(&RecordBatch) -> Result<Option<FoundRecord>, BatchError>,
+    ) -> Result<Option<FoundRecord>, ReadError> {
         let path = &self.path;
         let mut scanner = BatchScanner::new(&*self.file, path, self.position, self.size, LOOKUP_BLOCK_BYTES);
         loop {
@@ -154,13 +270,8 @@ impl TimestampLookup {
             // Check skipped batches, too: a damaged timestamp would lead to a wrong answer.
             let batch = RecordBatch::parse(scanner.batch(&header)?).map_err(damaged)?;
             batch.check_crc().map_err(damaged)?;
-            if header.max_timestamp >= self.timestamp {
-                for record in batch.records() {
-                    let record = record.map_err(damaged)?;
-                    if record.timestamp >= self.timestamp && record.offset >= self.log_start_offset {
-                        return Ok(Some((record.offset, record.timestamp, header.partition_leader_epoch)));
-                    }
-                }
+            if let Some(found) = visit(&batch).map_err(damaged)? {
+                return Ok(Some(found));
             }
             scanner.skip(&header);
         }

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use parking_lot::MutexGuard;
-use raftsman_log::{ReadError, TimestampLookup};
+use raftsman_log::{LargestTimestamp, ReadError, TimestampLookup};
 use raftsman_net::panics::contain;
 use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
@@ -62,6 +62,7 @@ impl Partition {
     ) -> Result<ListedOffset, FetchError> {
         let query = OffsetQuery { reader, current_leader_epoch };
         let found = match Self::is_lookup(timestamp) {
+            true if timestamp == MAX_TIMESTAMP => self.look_up_largest(query),
             true => self.look_up(timestamp, query),
             false => Ok((self.state.lock(), None)),
         };
@@ -113,8 +114,30 @@ impl Partition {
         }
     }
 
-    /// Finds the first record with this timestamp or a later one, or the one with the largest
-    /// timestamp. Returns it with the locked state.
+    /// Finds the first record with the largest timestamp. Returns it with the locked state.
+    fn look_up_largest(
+        &self,
+        query: OffsetQuery,
+    ) -> Result<(MutexGuard<'_, ReplicaState>, Option<FoundRecord>), FetchError> {
+        if let (state, Some(found)) = self.look_up(MAX_TIMESTAMP, query)? {
+            return Ok((state, Some(found)));
+        }
+        // The record with the log's upper bound was deleted.
+        let mut largest = LargestTimestamp::default();
+        loop {
+            let next = self.state.lock().log.next_scan(&mut largest);
+            let Some(scan) = next.map_err(|error| self.read_failed(&error))? else { break };
+            let scanned = search(|| scan.largest())?;
+            if !self.state.lock().log.is_still_valid(scan.lookup()) {
+                return Err(FetchError::OffsetNotAvailable);
+            }
+            largest.add(scanned.map_err(|error| self.read_failed(&error))?);
+        }
+        largest.found().map_or_else(|| Ok((self.state.lock(), None)), |timestamp| self.look_up(timestamp, query))
+    }
+
+    /// Finds the first record with this timestamp or a later one. `MAX_TIMESTAMP` stands for the
+    /// log's upper bound. Returns the record with the locked state.
     fn look_up(
         &self,
         timestamp: i64,
@@ -133,7 +156,7 @@ impl Partition {
             }
             match found {
                 // Its segment was deleted. Another one may have a matching record.
-                Ok(None) => break,
+                Ok(None) if timestamp != MAX_TIMESTAMP => break,
                 Ok(found) => return Ok((state, found)),
                 Err(error) => {
                     drop(state);

@@ -114,3 +114,24 @@ fn the_append_time_applies_to_all_records() {
     assert_eq!(timestamps, [at.0; 3]);
     assert_eq!(rig.log.max_timestamp().expect("readable"), Some((0, at.0)));
 }
+
+#[test]
+fn the_largest_timestamp_is_that_of_a_record_that_is_not_deleted() {
+    let mut rig = Rig::new(small_segments());
+    for i in 0..30 {
+        // Timestamps mostly fall, and the first record of each batch has its largest one.
+        let mut builder = BatchBuilder::new(Compression::None);
+        for step in [90, 0, 40] {
+            builder.append(NOW.0 - i * 20 + (i % 7) * 60 + step, None, Some(b"a value of some length"), &[]);
+        }
+        rig.append(builder.build(0, LeaderEpoch(-1)), 0);
+    }
+    assert!(rig.log.segment_count() > 2);
+    for start in 1..=90 {
+        rig.log.advance_log_start_offset(start, NOW).expect("advanced");
+        let all = all_records(&rig);
+        let first_largest = all.iter().rev().max_by_key(|(_, timestamp, _)| *timestamp);
+        let found = rig.log.max_timestamp().expect("readable");
+        assert_eq!(found, first_largest.map(|(offset, timestamp, _)| (*offset, *timestamp)), "from {start}");
+    }
+}

@@ -38,6 +38,11 @@ fn a_search_by_time_covers_both_parts_and_nothing_below_the_start() {
     assert_eq!(tiering.delete_before(1), Ok(1));
     assert_eq!(offsets([0, 300, 301, 501, -3]), [1, 2, 4, 6, 6]);
     assert_eq!(tiering.list(601), Ok(-1));
+    tiering.write(&[800, 450, 700, 700]);
+    for (start, largest) in [(7, 7), (8, 9), (10, 10), (11, -1)] {
+        assert_eq!(tiering.delete_before(start), Ok(start));
+        assert_eq!(tiering.list(-3), Ok(largest), "from {start}");
+    }
 }
 
 /// KAFKA-17801 and KAFKA-16780.
