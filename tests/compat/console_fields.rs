@@ -55,6 +55,9 @@ pub fn exports_and_resends_exactly(cluster: &ProcessCluster, runtime: &Runtime, 
     assert_eq!(browser.evaluate("(it => it.scrollWidth - it.clientWidth)(document.querySelector('.record'))"), 0);
     let csv = export(browser, "sheet", "csv");
     assert!(csv.ends_with(",\"\",\"'=1+1\",-1.50,\"' @x;'-y\n'+z\"\r\n"), "{csv}");
+    let texts = json!(["\r=1", "\t=1", "\t\t@1", ";\u{200b}\"+1", "a\u{2028}-1"]);
+    let cells = browser.evaluate(&format!("import('./export.js').then(it => {texts}.map(it.csvCell))"));
+    assert_eq!(cells, json!(["\"'\r'=1\"", "\"'\t'=1\"", "\"'\t\t'@1\"", "\";'\u{200b}\"\"+1\"", "\"a\u{2028}'-1\""]));
     assert_eq!(export(browser, "sheet", "jsonl").lines().count(), 1);
 
     resend(browser, "invoices", None);

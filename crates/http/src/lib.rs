@@ -14,6 +14,7 @@ mod proxy;
 mod registry;
 mod router;
 mod unread;
+mod uploads;
 
 pub use console::ConsoleOptions;
 pub use health::{NodeHandles, Status};

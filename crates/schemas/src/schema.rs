@@ -153,7 +153,16 @@ impl Schema {
     /// The reverse of [`decode_readable`](Self::decode_readable).
     pub fn encode_readable(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
         match self {
-            Schema::Avro(schema) => schema.encode_from(json, Notation::Readable),
+            Schema::Avro(schema) => schema.encode_from(json, Some(Notation::Readable)),
+            other => other.encode(json),
+        }
+    }
+
+    /// Accepts the JSON of [`encode`](Self::encode) and of [`encode_readable`](Self::encode_readable),
+    /// but rejects JSON that has different meanings in the two.
+    pub fn encode_either(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
+        match self {
+            Schema::Avro(schema) => schema.encode_from(json, None),
             other => other.encode(json),
         }
     }

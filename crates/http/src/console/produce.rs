@@ -22,7 +22,7 @@ use super::topics;
 use super::user::ConsoleUser;
 
 /// A record larger than this is written with another tool.
-const BODY_BYTES: usize = 8 << 20;
+pub(crate) const BODY_BYTES: usize = 8 << 20;
 
 /// A record as the page sends it.
 #[derive(Debug, Deserialize)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Extension;
-use axum::body::{Body, HttpBody, to_bytes};
+use axum::body::{Body, HttpBody};
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::http::header::{self, HeaderMap, HeaderValue};
@@ -16,15 +16,15 @@ use raftsman_broker::api::BrokerState;
 use raftsman_broker::schemas::{RestRequest, SchemaService};
 use raftsman_schemas::registry::{CONTENT_TYPE, EXTENDED_FIELDS_HEADER, MAX_BODY_BYTES, Response};
 use raftsman_types::Caller;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::SemaphorePermit;
 use tokio::time::timeout;
 
 use crate::console::guard::{host_name, is_local};
 use crate::passwords::BasicLogins;
 use crate::unread;
+use crate::uploads::{UploadError, Uploads};
 
-/// Requests with a larger body take turns, which limits their memory.
-const SMALL_BODY_BYTES: u64 = 64 << 10;
+/// Limits the memory of large request bodies.
 const LARGE_BODIES_MAX: usize = 8;
 /// The longest body that is read only so that its client gets the refusal.
 const DISCARDED_BYTES_MAX: u64 = 8 * MAX_BODY_BYTES as u64;
@@ -35,7 +35,7 @@ pub(crate) struct RegistryEndpoint {
     service: SchemaService,
     /// `None` if clients need no login.
     logins: Option<BasicLogins>,
-    large_bodies: Semaphore,
+    uploads: Uploads,
 }
 
 impl RegistryEndpoint {
@@ -44,7 +44,7 @@ impl RegistryEndpoint {
         RegistryEndpoint {
             service: broker.schemas.clone(),
             logins: needs_login.then(|| BasicLogins::new(broker)),
-            large_bodies: Semaphore::new(LARGE_BODIES_MAX),
+            uploads: Uploads::new(LARGE_BODIES_MAX),
         }
     }
 
@@ -52,8 +52,7 @@ impl RegistryEndpoint {
         let (head, body) = request.into_parts();
         check_origin(&head.headers, self.logins.is_some())?;
         let caller = self.log_in(caller, &head.headers).await?;
-        let late = |_| Response::error(408, 408, "The request's body did not arrive in time");
-        let (body, _turn) = timeout(BODY_TIMEOUT, self.read(&head.headers, body)).await.map_err(late)??;
+        let (body, _slot) = timeout(BODY_TIMEOUT, self.read(&head.headers, body)).await.map_err(|_| late())??;
         if !body.is_empty() {
             check_media_type(&head.headers)?;
         }
@@ -87,14 +86,15 @@ impl RegistryEndpoint {
             }
             return Err(refusal());
         }
-        let turn = match body.size_hint().exact() {
-            Some(bytes) if bytes <= SMALL_BODY_BYTES => None,
-            _ => self.large_bodies.acquire().await.ok(),
-        };
-        let body = to_bytes(body, MAX_BODY_BYTES).await.map_err(|_| refusal())?;
-        let turn = turn.filter(|_| body.len() as u64 > SMALL_BODY_BYTES);
-        Ok((body, turn))
+        self.uploads.read(body, MAX_BODY_BYTES).await.map_err(|error| match error {
+            UploadError::Invalid => refusal(),
+            UploadError::Stalled => late(),
+        })
     }
+}
+
+fn late() -> Response {
+    Response::error(408, 408, "The request's body did not arrive in time")
 }
 
 pub(crate) async fn serve(

@@ -1,33 +1,70 @@
 //! Console requests with a large body take turns, because a parsed body takes many times its size.
+//! A request takes its turn only when its whole body has arrived.
 
 use std::time::Duration;
 
-use axum::body::HttpBody;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::Response;
-use futures::StreamExt;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use crate::console::answer::Failure;
+use crate::console::produce::BODY_BYTES;
+use crate::uploads::{UploadError, Uploads};
 
-const SMALL_BYTES: u64 = 32 << 10;
-/// For the wait, and then for the request, so that a stalled upload does not keep its turn.
+const SMALL_BYTES: usize = 32 << 10;
+/// For each of the upload, the wait for the turn, and the request.
 const TIMEOUT: Duration = Duration::from_secs(60);
+static UPLOADS: Uploads = Uploads::new(4);
 static TURN: Semaphore = Semaphore::const_new(1);
 
 pub(super) async fn run(request: Request, next: Next) -> Result<Response, Failure> {
-    if request.body().size_hint().upper().is_some_and(|bytes| bytes <= SMALL_BYTES) {
+    let (head, body) = request.into_parts();
+    let (body, _slot) = match timeout(TIMEOUT, UPLOADS.read(body, BODY_BYTES)).await {
+        Ok(Ok(read)) => read,
+        Ok(Err(UploadError::Invalid)) => {
+            return Err(Failure::bad_request(format!("the request body is incomplete or exceeds {BODY_BYTES} bytes")));
+        }
+        Ok(Err(UploadError::Stalled)) | Err(_) => {
+            return Err(Failure::new(
+                StatusCode::REQUEST_TIMEOUT,
+                "the request body did not arrive in time: try again",
+            ));
+        }
+    };
+    let is_small = body.len() <= SMALL_BYTES;
+    let request = Request::from_parts(head, body.into());
+    if is_small {
         return Ok(next.run(request).await);
     }
     let Ok(_turn) = timeout(TIMEOUT, TURN.acquire()).await else {
-        // The body is discarded, so that the client gets the error instead of a reset connection.
-        let mut chunks = request.into_body().into_data_stream();
-        let _ = timeout(TIMEOUT, async { while let Some(Ok(_)) = chunks.next().await {} }).await;
         return Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, "this node is busy with large requests: try again"));
     };
     let late = |_| Failure::new(StatusCode::GATEWAY_TIMEOUT, "the request timed out: check whether it took effect");
     timeout(TIMEOUT, next.run(request)).await.map_err(late)
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::Router;
+    use axum::body::Body;
+    use axum::routing::post;
+    use bytes::Bytes;
+    use futures::FutureExt;
+    use tower::ServiceExt;
+
+    use super::*;
+    use crate::uploads::tests::stalled;
+
+    #[tokio::test]
+    async fn a_stalled_upload_does_not_hold_the_turn() {
+        let router = Router::new().route("/", post(async |_: Bytes| ())).layer(axum::middleware::from_fn(run));
+        let send = |body: Body| Box::pin(router.clone().oneshot(Request::post("/").body(body).unwrap()));
+        let mut stalled = send(stalled(4 * SMALL_BYTES));
+        assert!((&mut stalled).now_or_never().is_none());
+        let response = timeout(TIMEOUT / 2, send(vec![0; 4 * SMALL_BYTES].into())).await;
+        assert_eq!(response.unwrap().unwrap().status(), StatusCode::OK);
+    }
 }

@@ -85,12 +85,17 @@ impl AvroSchema {
         read::decode(&self.model, payload, notation).map_err(|fault| self.invalid(fault))
     }
 
-    pub(crate) fn encode_from(&self, json: &str, notation: Notation) -> Result<Vec<u8>, InvalidPayload> {
+    /// Without a notation, JSON whose meaning depends on it is rejected.
+    pub(crate) fn encode_from(&self, json: &str, notation: Option<Notation>) -> Result<Vec<u8>, InvalidPayload> {
         let _turn = admit_ordered(json)?;
         // An empty array at the greatest depth is one more level of JSON.
         let value = Json::parse(json, MAX_PAYLOAD_DEPTH + 1)
             .map_err(|error| InvalidPayload(format!("the value is not valid JSON: {error}")))?;
-        let payload = write::encode(&self.model, &value, json.len(), notation).map_err(|fault| self.invalid(fault))?;
+        let payload = match notation {
+            Some(notation) => write::encode(&self.model, &value, json.len(), notation),
+            None => write::encode_either(&self.model, &value, json.len()),
+        };
+        let payload = payload.map_err(|fault| self.invalid(fault))?;
         // What is written has to be within the limits of reading.
         self.validate(&payload)?;
         Ok(payload)
@@ -139,6 +144,6 @@ impl Dialect for AvroSchema {
     }
 
     fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
-        self.encode_from(json, Notation::Standard)
+        self.encode_from(json, Some(Notation::Standard))
     }
 }

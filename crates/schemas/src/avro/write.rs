@@ -22,11 +22,36 @@ const STEPS_PER_BYTE: usize = 16;
 const BYTES_PER_STEP: usize = 16;
 
 pub(super) fn encode(model: &Model, value: &Json, json_bytes: usize, notation: Notation) -> Result<Vec<u8>, Fault> {
+    write(model, value, json_bytes, notation).map(|(payload, _)| payload)
+}
+
+/// Encodes a value whose notation is unknown, if it has only one meaning.
+pub(super) fn encode_either(model: &Model, value: &Json, json_bytes: usize) -> Result<Vec<u8>, Fault> {
+    let ambiguous = |what: &str| {
+        Fault::new(format!(
+            "{what}; set \"notation\" to \"standard\" (Avro's JSON encoding) or \"readable\" (as the console shows it)"
+        ))
+    };
+    let readable = || encode(model, value, json_bytes, Notation::Readable);
+    match write(model, value, json_bytes, Notation::Standard) {
+        Err(_) | Ok((_, Decimals { has_invalid: true, .. })) => readable(),
+        Ok((_, Decimals { like_a_number: Some(text), .. })) => {
+            Err(ambiguous(&format!("the decimal {text} is ambiguous: it can be a number or bytes")))
+        }
+        Ok((standard, _)) => match readable() {
+            Ok(readable) if readable != standard => Err(ambiguous("a UUID or a union's value is ambiguous")),
+            _ => Ok(standard),
+        },
+    }
+}
+
+fn write(model: &Model, value: &Json, json_bytes: usize, notation: Notation) -> Result<(Vec<u8>, Decimals), Fault> {
     let mut writer = Writer {
         model,
         output: Vec::new(),
         max_bytes: max_output_bytes(json_bytes),
         steps_left: STEPS + json_bytes * STEPS_PER_BYTE,
+        decimals: Decimals::default(),
     };
     writer.value(model.root, value, Context { depth: 0, is_default: false, notation })?;
     // Serializers write a schema that is just `bytes` without a length.
@@ -34,7 +59,35 @@ pub(super) fn encode(model: &Model, value: &Json, json_bytes: usize, notation: N
         let last_of_length = writer.output.iter().take_while(|byte| **byte >= 0x80).count();
         writer.output.drain(..=last_of_length);
     }
-    Ok(writer.output)
+    Ok((writer.output, writer.decimals))
+}
+
+/// Evidence on whether the decimals that were written as bytes were meant as bytes.
+#[derive(Clone, Default)]
+struct Decimals {
+    /// The first one whose text is also a number, quoted.
+    like_a_number: Option<String>,
+    /// Whether one is no value of its type, for example because it exceeds the precision.
+    has_invalid: bool,
+}
+
+impl Decimals {
+    fn note(&mut self, logical: Logical, text: &str) {
+        let Ok(bytes) = latin1(text) else { return };
+        self.has_invalid |= !match logical {
+            Logical::Decimal { precision: None, .. } => !bytes.is_empty(),
+            Logical::Decimal { precision: Some(digits), .. } => {
+                // The conversion takes quadratic time, and texts this long are not typed numbers.
+                bytes.len() > 64 || Decimal::from_bytes(&bytes, 0).is_some_and(|it| it.precision() <= digits)
+            }
+            // The zigzag length of the unscaled value, that value, and the scale.
+            Logical::BigDecimal => bytes.first().is_some_and(|it| it % 2 == 0 && usize::from(it / 2) + 1 < bytes.len()),
+            _ => return,
+        };
+        if self.like_a_number.is_none() && Decimal::parse(text).is_some() {
+            self.like_a_number = Some(quote(text));
+        }
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -51,6 +104,7 @@ struct Writer<'a> {
     output: Vec<u8>,
     max_bytes: usize,
     steps_left: usize,
+    decimals: Decimals,
 }
 
 impl Writer<'_> {
@@ -76,11 +130,14 @@ impl Writer<'_> {
             && let Json::String(text) | Json::Number(text) = value
             // A time can also be given as the stored integer.
             && !matches!((logical, value), (Logical::Time(_), Json::Number(_)))
-&& !is_raw(logical, &expected.kind, text)
+            && !is_raw(logical, &expected.kind, text)
         {
             return self
                 .logical(logical, &expected.kind, text)
                 .map_err(|why| Fault::new(format!("{why} (found {})", summary(value))));
+        }
+        if let (Some(logical), Json::String(text), false) = (expected.logical, value, context.is_default) {
+            self.decimals.note(logical, text);
         }
         let misfit = || Fault::new(format!("expected {}, found {}", expected.describe(), summary(value)));
         let inner = Context { depth: context.depth + 1, ..context };
@@ -241,11 +298,12 @@ impl Writer<'_> {
         value: &Json,
         context: Context,
     ) -> Result<Option<Fault>, Fault> {
-        let start = self.output.len();
+        let (start, decimals) = (self.output.len(), self.decimals.clone());
         self.count(position);
         match self.value(union.branches[position], value, context) {
             Err(fault) if !fault.is_limit() => {
                 self.output.truncate(start);
+                self.decimals = decimals;
                 Ok(Some(fault))
             }
             result => result.map(|()| None),

@@ -104,6 +104,41 @@ fn typed_values_are_stored_exactly_or_rejected() {
 }
 
 #[test]
+fn without_a_notation_only_unambiguous_values_are_stored() {
+    let (optional, uuid) = (format!("['null',{MONEY}]"), logical("string", "uuid"));
+    let date = logical("int", "date");
+    let record = format!(
+        "{{'type':'record','name':'R','fields':[{{'name':'a','type':{MONEY},'default':'1'}},{{'name':'d','type':{date}}}]}}"
+    );
+    for (schema, given, stored) in [
+        (MONEY, "123.45", Some("123.45")),
+        (MONEY, "'N '", Some("200.00")),
+        (MONEY, r"'\u0004â'", Some("12.50")),
+        (MONEY, "'12.50'", Some("12.50")),
+        (MONEY, "'09'", None),
+        (MONEY, r"'\n1'", None),
+        (&optional, "{'bytes':'1'}", None),
+        (FIXED, "'1.5'", None),
+        (FIXED, "'1.50'", Some("1.50")),
+        (&logical("bytes", "decimal"), "'1.5'", None),
+        (&logical("bytes", "big-decimal"), "'26.5'", Some("26.5")),
+        (&record, "{'d':1}", Some("{'a':0.49,'d':'1970-01-02'}")),
+        (&record, "{'a':'09','d':1}", None),
+        (&record, "{'a':'09','d':'1970-01-02'}", Some("{'a':9.00,'d':'1970-01-02'}")),
+        (&uuid, "'order-7'", Some("'order-7'")),
+        (&uuid, &UUID.replace('-', ""), None),
+    ] {
+        let schema = avro(schema);
+        match (schema.encode_either(&json(given)), stored) {
+            (Ok(payload), Some(shown)) => assert_eq!(schema.decode_readable(&payload).unwrap(), json(shown)),
+            (Err(error), None) => assert!(error.to_string().contains("is ambiguous"), "{given}: {error}"),
+            (outcome, _) => panic!("{given}: {outcome:?}"),
+        }
+    }
+    assert!(avro(MONEY).encode_either(&json("'12,50'")).unwrap_err().to_string().contains("such as 12.50"));
+}
+
+#[test]
 fn protobuf_decimals_and_dates_are_strings() {
     let text = "syntax = 'proto3'; import 'confluent/type/decimal.proto'; import 'google/type/date.proto';
         import 'google/type/timeofday.proto';

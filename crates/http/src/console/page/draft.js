@@ -39,7 +39,7 @@ export function payloadOf({ format, text, subject, message }, original) {
   if (format in PRIMITIVES) return { primitive: { format, text } };
   if (format === 'schema') {
     if (!subject) throw new Error('choose the subject whose schema encodes the JSON');
-    return { json: { subject, message: message.trim() || null, text } };
+    return { json: { subject, message: message.trim() || null, text, notation: 'readable' } };
   }
   if (format === 'hex') {
     const digits = text.replace(/\s|0x/g, '');

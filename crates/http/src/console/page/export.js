@@ -48,14 +48,19 @@ function metadataOf({ partition, offset, time, isAborted, isHeldBack }, { parame
   return Object.entries(all).map(([name, value]) => [name, JSON.stringify(value)]);
 }
 
+// Spreadsheets that split at semicolons or tabs ignore the quotes, so a cell can also begin after
+// those, or on a new line. They may drop blanks, quotes and invisible characters before a formula.
+const BREAK = String.raw`[;\t-\r\x85\u2028\u2029]`;
+const DROPPED = String.raw`["\0-\x08\x0e- \x7f-\x84\x86-\xa0\xad\u1680\u180e\u2000-\u200f\u202a-\u202f\u205f-\u206f\u3000\ufeff]`;
+const FORMULA = new RegExp(String.raw`^(?=[\t\r])|(?<=^|${BREAK})(?=${DROPPED}*[=+\-@＝＋－＠])`, 'g');
+
 /**
- * An apostrophe keeps a spreadsheet from reading text as a formula. Spreadsheets that split at
- * semicolons or tabs ignore the quotes, so a formula can also begin after those, or on a new line.
+ * An apostrophe keeps a spreadsheet from reading text as a formula.
  * @param {string} text
  */
-function csvCell(text) {
+export function csvCell(text) {
   if (isNumber(text)) return text;
-  const safe = text.replace(/^(?=[\t\r])|(?:^|[;\t\r\n])(?=(?:[^\S\t\r\n]|["\0])*[=+\-@＝＋－＠])/g, "$&'");
+  const safe = text.replace(FORMULA, "'");
   return `"${safe.replaceAll('"', '""')}"`;
 }
 

@@ -15,13 +15,15 @@ use serde_json::Value;
 use super::internal;
 use crate::console::answer::Failure;
 use crate::console::query::Query;
-use crate::console::schemas::{Decoder, Reading, header};
+use crate::console::schemas::{Decoder, Reading, Schemas, header};
 
 /// How the user wants to see records.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Layout {
     key: Format,
     value: Format,
+    /// Whether values with schemas are in their format's own JSON encoding.
+    is_standard: bool,
     pub columns: Vec<FieldPath>,
 }
 
@@ -44,7 +46,18 @@ impl Layout {
         };
         let columns = FieldPath::parse_list(query.get("columns").unwrap_or_default())
             .map_err(|why| Failure::bad_request(format!("the columns are not valid: {why}")))?;
-        Ok(Layout { key: format("keyFormat")?, value: format("valueFormat")?, columns })
+        let is_standard = match query.get("notation") {
+            None | Some("readable") => false,
+            Some("standard") => true,
+            Some(other) => {
+                return Err(Failure::bad_request(format!("notation must be standard or readable, not {other:?}")));
+            }
+        };
+        Ok(Layout { key: format("keyFormat")?, value: format("valueFormat")?, is_standard, columns })
+    }
+
+    pub fn decoder<'a>(&self, schemas: Schemas<'a>) -> Decoder<'a> {
+        if self.is_standard { Decoder::new(schemas) } else { Decoder::readable(schemas) }
     }
 }
 

@@ -155,7 +155,7 @@ pub(crate) async fn records(State(console): State<Shared>, user: ConsoleUser, qu
     }
     let _turn = Turns::take(&console.turns.searches).await?;
     let mut scans = scans(client, partitions, &start).await;
-    let decoder = Decoder::readable(schemas);
+    let decoder = search.layout.decoder(schemas);
     let found = search::run(&mut scans, &search, client, &decoder, PART).await;
     Ok(answer(found, &scans, &search, &decoder))
 }
@@ -265,7 +265,7 @@ async fn tail(
     let deadline = Instant::now() + TAIL;
     loop {
         let mut scans = scans(client, partitions.clone(), &start).await;
-        let decoder = Decoder::readable(schemas);
+        let decoder = search.layout.decoder(schemas);
         let found = search::run(&mut scans, search, client, &decoder, PART).await;
         let has_failed = decoder.failure().is_some() || scans.iter().any(|scan| scan.failure.is_some());
         if !found.is_empty() || Instant::now() >= deadline || has_failed {

@@ -19,7 +19,7 @@ use super::{Turns, partitions};
 use crate::console::Shared;
 use crate::console::answer::{Answer, Failure, Json};
 use crate::console::query::Query;
-use crate::console::schemas::{Decoder, Schemas};
+use crate::console::schemas::Schemas;
 use crate::console::user::ConsoleUser;
 use crate::unread;
 
@@ -42,9 +42,10 @@ impl Place {
 
 pub(crate) async fn record(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
     let (record, status) = find(&console, &user, &Place::of(&query)?).await?;
-    let decoder = Decoder::readable(Schemas::of(&console, &user));
+    let layout = Layout::of(&query)?;
+    let decoder = layout.decoder(Schemas::of(&console, &user));
     decoder.prepare(&record).await;
-    let mut view = view(&Content::new(&record, &decoder, &Layout::of(&query)?), status, Detail::SINGLE);
+    let mut view = view(&Content::new(&record, &decoder, &layout), status, Detail::SINGLE);
     view["epoch"] = record.leader_epoch.into();
     Ok(Json(view))
 }
@@ -61,10 +62,10 @@ pub(crate) async fn part(State(console): State<Shared>, user: ConsoleUser, query
     };
     let mut bytes = bytes.ok_or_else(|| Failure::not_found(format!("the record has no part {name:?}")))?;
     if query.get("decoded").is_some() {
-        let decoder = Decoder::readable(Schemas::of(&console, &user));
+        let layout = Layout::of(&query)?;
+        let decoder = layout.decoder(Schemas::of(&console, &user));
         decoder.prepare(&record).await;
         let refusal = |why| Failure::new(StatusCode::UNPROCESSABLE_ENTITY, format!("it is not decoded: {why}"));
-        let layout = Layout::of(&query)?;
         bytes = match part.map_or(Meaning::Plain, |part| Content::new(&record, &decoder, &layout).decode(part)) {
             Meaning::Decoded(_, json) => Bytes::from(json),
             Meaning::Undecoded(why) => return Err(refusal(why)),

@@ -125,7 +125,17 @@ mod tests {
 
     fn show(record: &ConsumerRecord, query: &str) -> Value {
         let layout = Layout::of(&Query::of(&format!("/?{query}").parse().unwrap())).unwrap();
-        view(&Content::new(record, &Sample::default().decoder(), &layout), Status::Committed, Detail::LIST)
+        view(
+            &Content::new(record, &layout.decoder(Sample::default().schemas()), &layout),
+            Status::Committed,
+            Detail::LIST,
+        )
+    }
+
+    #[test]
+    fn the_standard_notation_omits_protobuf_zeros() {
+        let text = |query| show(&record(None, b"\0\0\0\0\x04\x02\x02"), query)["value"]["decoded"]["text"].take();
+        assert_eq!([text(""), text("notation=standard")], [r#"{"n":0}"#, "{}"]);
     }
 
     #[test]

@@ -88,6 +88,18 @@ pub(crate) struct WithSchema {
     /// Protobuf's message. Without one, the first of the schema.
     message: Option<String>,
     text: String,
+    /// Without it, a text whose meaning depends on the notation is rejected.
+    notation: Option<Notation>,
+}
+
+/// How JSON spells Avro's logical types and unions.
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Notation {
+    /// Avro's JSON encoding.
+    Standard,
+    /// As the console shows values.
+    Readable,
 }
 
 impl<'a> Schemas<'a> {
@@ -154,7 +166,8 @@ impl<'a> Schemas<'a> {
     fn encode_in(self, registry: &Registry, subject: &Subject, wanted: &WithSchema) -> Result<Vec<u8>, Failure> {
         let version = registry.latest(subject).ok_or_else(|| no_subject(subject))?;
         let schema = self.parse(registry, version).map_err(Failure::bad_request)?;
-        Ok(wire::frame(version.id, &encode(version, &schema, wanted.message.as_deref(), &wanted.text)?))
+        let payload = encode(version, &schema, wanted.message.as_deref(), &wanted.text, wanted.notation)?;
+        Ok(wire::frame(version.id, &payload))
     }
 
     /// Encodes an edited key or value with the schema, message and framing of the `original`.
@@ -174,7 +187,7 @@ impl<'a> Schemas<'a> {
             let invalid = |why: &dyn std::error::Error| Failure::bad_request(why.to_string());
             let earlier = wire::Framed::find(&original, header.as_deref()).map_err(|why| invalid(&why))?.payload();
             let message = schema.record_name(&earlier).filter(|_| schema.format() == Format::Protobuf);
-            let payload = encode(version, schema, message.as_deref(), &text)?;
+            let payload = encode(version, schema, message.as_deref(), &text, Some(Notation::Readable))?;
             let indexes_len = |payload: &[u8]| match schema {
                 Schema::Protobuf(schema) => schema.indexes_len(payload).map_err(|why| invalid(&why)),
                 _ => Ok(0),
@@ -258,14 +271,24 @@ impl<'a> Schemas<'a> {
     }
 }
 
-fn encode(version: &Version, schema: &Schema, message: Option<&str>, text: &str) -> Result<Vec<u8>, Failure> {
+fn encode(
+    version: &Version,
+    schema: &Schema,
+    message: Option<&str>,
+    text: &str,
+    notation: Option<Notation>,
+) -> Result<Vec<u8>, Failure> {
     let subject = &version.subject;
     if version.content.has_rules() {
         let why = "has rules, such as checks or the encryption of fields, which the console cannot run";
         return Err(Failure::bad_request(format!("{subject} {why}")));
     }
     let payload = match (schema, message) {
-        (schema, None) => schema.encode_readable(text),
+        (schema, None) => match notation {
+            Some(Notation::Standard) => schema.encode(text),
+            Some(Notation::Readable) => schema.encode_readable(text),
+            None => schema.encode_either(text),
+        },
         (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, text),
         (_, Some(_)) => return Err(Failure::bad_request(format!("{subject} is not Protobuf: name no message"))),
     };
@@ -349,11 +372,31 @@ mod tests {
         assert_eq!(tokio::join!(slow, others).0.unwrap(), Ok(()));
     }
 
+    #[test]
+    fn the_notation_decides_what_a_decimal_string_means() {
+        let registry = Sample::default().current().unwrap();
+        let version = registry.latest(&Subject::new("t-key")).unwrap();
+        let schema = Schema::parse(Format::Avro, r#"{"type":"bytes","logicalType":"decimal","scale":2}"#, &[]).unwrap();
+        let stored = |notation: Value| {
+            let wanted = json!({ "subject": "", "text": "\"09\"", "notation": notation });
+            let wanted: WithSchema = serde_json::from_value(wanted).unwrap();
+            encode(version, &schema, None, &wanted.text, wanted.notation).ok()
+        };
+        assert_eq!(stored(json!("standard")), Some(12_345_i16.to_be_bytes().into()));
+        assert_eq!(stored(json!("readable")), Some(900_i16.to_be_bytes().into()));
+        assert_eq!(stored(Value::Null), None);
+    }
+
     #[tokio::test]
     async fn json_is_encoded_with_the_latest_version_or_refused_with_the_reason() {
         let sample = Sample::default();
         let encode = async |subject: &str, message: Option<&str>, text: &str| {
-            let wanted = WithSchema { subject: subject.into(), message: message.map(Into::into), text: text.into() };
+            let wanted = WithSchema {
+                subject: subject.into(),
+                message: message.map(Into::into),
+                text: text.into(),
+                notation: None,
+            };
             sample.schemas().encode(wanted).await.map_err(|failure| format!("{failure:?}"))
         };
         assert_eq!(encode("t-value", None, r#"{"city":"a","count":1}"#).await.unwrap(), b"\0\0\0\0\x02\x02a\x02");
