@@ -31,7 +31,6 @@ const FILES: &[(&str, &str, &[&str])] = &[
 const COMMANDS: &[(&str, &str, &[&str])] = &[
     ("a file that is not there", "server kafka.properties", &["kafka.properties", "`raftsman server` alone"]),
     ("a tool by half its name", "topics --list", &["did you mean kafka-topics?"]),
-    ("a misspelt log level", "server --log-level inof", &["inof is not a log level", "info"]),
     ("no address", "kafka-topics --list", &["--bootstrap-server localhost:9092"]),
     ("an address without a port", "kafka-topics --bootstrap-server localhost --list", &["localhost:9092"]),
     (

@@ -18,7 +18,18 @@ pub struct ClientTls(Reloadable<ClientConfig>);
 impl ClientTls {
     /// Reads the stores, and so blocks. `label` begins its lines in the log.
     pub fn new(label: &str, settings: TlsSettings) -> Result<ClientTls, TlsError> {
-        Reloadable::new(label, settings, build).map(ClientTls)
+        if let Some(store) = settings.missing_jvm_truststore() {
+            tracing::warn!("{label}: {store} does not exist, so the system's CAs are trusted, as in Java");
+        }
+        Reloadable::new(label, without_missing_jvm_truststore(settings), build).map(ClientTls)
+    }
+
+    /// A truststore that disappears after it was read is not replaced by the system's CAs.
+    fn for_reload(&self, settings: &TlsSettings) -> TlsSettings {
+        match self.0.current().inputs.settings.truststore {
+            Some(_) => settings.clone(),
+            None => without_missing_jvm_truststore(settings.clone()),
+        }
     }
 
     /// The configuration for a new connection.
@@ -36,13 +47,20 @@ impl ClientTls {
 
     /// Like [`crate::ServerTls::check_replacement`].
     pub fn check_replacement(&self, settings: &TlsSettings) -> Result<(), TlsError> {
-        self.0.replacement(settings).map(drop)
+        self.0.replacement(&self.for_reload(settings)).map(drop)
     }
 
     /// Like [`crate::ServerTls::reload_if_changed`].
     pub fn reload_if_changed(&self, settings: &TlsSettings) -> bool {
-        self.0.reload_if_changed(settings)
+        self.0.reload_if_changed(&self.for_reload(settings))
     }
+}
+
+fn without_missing_jvm_truststore(mut settings: TlsSettings) -> TlsSettings {
+    if settings.missing_jvm_truststore().is_some() {
+        settings.truststore = None;
+    }
+    settings
 }
 
 fn build(inputs: &Inputs, identities: Arc<Identities>) -> Result<ClientConfig, TlsError> {

@@ -183,6 +183,13 @@ impl TlsSettings {
         self.client_auth
     }
 
+    /// The truststore, if a JVM option names it and its file does not exist.
+    pub(crate) fn missing_jvm_truststore(&self) -> Option<&StoreSettings> {
+        let is_missing =
+            |source: &Source| matches!(source, Source::File(path) if matches!(path.try_exists(), Ok(false)));
+        self.truststore.as_ref().filter(|store| store.setting == JVM_TRUSTSTORE && is_missing(&store.source))
+    }
+
     /// The cryptography with the allowed suites, and the versions of TLS that these belong to.
     pub(crate) fn provider(&self) -> (Arc<CryptoProvider>, Vec<&'static SupportedProtocolVersion>) {
         let mut provider = ring_provider();

@@ -113,7 +113,7 @@ pub fn start(level: Option<&str>, default: &str) {
 /// # Errors
 /// The syntax is invalid, or a word is neither a level nor a module. A filter would take a misspelled
 /// level for a module name, and log nothing.
-pub fn parse_level(text: &str) -> Result<String, String> {
+fn parse_level(text: &str) -> Result<String, String> {
     let is_module = |word: &str| word.starts_with("raftsman") || word == "openraft" || VERBOSE.contains(&word);
     let words = text.split(',').map(str::trim).filter(|word| !word.is_empty());
     let words: Vec<&str> = words.map(|word| log4j::filter(word).unwrap_or(word)).collect();

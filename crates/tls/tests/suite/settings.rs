@@ -98,8 +98,20 @@ fn jvm_options_fail_only_where_certificates_are_verified() {
     ] {
         assert_eq!(connect(&server(&[EC, option]), &client(&[TRUST_CA]), "localhost"), Ok(None));
         assert_fails(raftsman_tls::ServerTls::new("", settings(&[EC, option, "client.auth=requested"])), part);
-        assert_fails(raftsman_tls::ClientTls::new("", settings(&[option])), part);
     }
+    let revocation = settings(&["-Dcom.sun.net.ssl.checkRevocation=true"]);
+    assert_fails(raftsman_tls::ClientTls::new("", revocation), "revoked certificates");
+}
+
+#[test]
+fn a_client_trusts_the_system_if_the_jvm_truststore_is_missing() {
+    let outcome = |lines: &[&str]| {
+        let client = raftsman_tls::ClientTls::new("", settings(lines)).map_err(|error| error.to_string())?;
+        Ok::<_, String>(connect(&server(&[EC]), &client, "localhost").is_ok())
+    };
+    assert_eq!(outcome(&["-Djavax.net.ssl.trustStore=@gone"]), outcome(&[]));
+    assert_ne!(outcome(&[]), Ok(true));
+    assert_fails(raftsman_tls::ClientTls::new("", settings(&["truststore.location=@gone"])), "no such file");
 }
 
 #[test]
