@@ -126,6 +126,7 @@ fn health_logs_in_and_misses_a_controller_that_is_no_broker() {
         });
     };
     wait_for(&cluster, true, ["Quorum: 3 of 3 voters", "Of voters: 1"]);
+    wait_for(&cluster, true, ["Warning: node 1 requires authentication", "listeners: CONTROLLER://"]);
     cluster.node(3).kill();
     wait_for(&cluster, false, ["Missing: 3 at ", "Of voters: 0"]);
     succeed(&cluster, "health --server-only --command-config /dev/stdin", login.as_bytes());
@@ -146,4 +147,24 @@ fn a_leader_that_does_not_serve_is_named_and_so_is_what_it_leaves_behind() {
     cluster.node(2).kill();
     let said = succeed(&cluster, "kafka-cluster unregister --id 2", b"");
     assert!(said.contains("--drain 2") && said.contains("no other replica in sync") && said.contains("t-0"), "{said}");
+}
+
+#[test]
+fn the_performance_test_writes_keys_from_a_range() {
+    let cluster = one_node();
+    cluster.tools().create_topic("keys", 1, 1);
+    let produce = "kafka-producer-perf-test --topic keys --num-records 4 --payload-monotonic --throughput -1";
+    assert!(!run(&cluster, &format!("{produce} --key-distribution range"), b"").0);
+    succeed(&cluster, &format!("{produce} --key-distribution range --record-key-range 3"), b"");
+    succeed(&cluster, &format!("{produce} --key-distribution RANDOM --record-key-range 1"), b"");
+    let consume =
+        "kafka-console-consumer --topic keys --partition 0 --offset 0 --max-messages 8 --property print.key=true";
+    let printed = succeed(&cluster, consume, b"");
+    assert!(printed.contains("0\t0\n1\t1\n2\t2\n0\t3\n0\t0\n0\t1\n0\t2\n0\t3\n"), "{printed}");
+}
+
+#[test]
+fn a_misspelled_log_level_is_a_warning() {
+    let said = succeed(&one_node(), "kafka-cluster cluster-id --log-level inof", b"");
+    assert!(said.contains("inof is not a log level") && said.contains("Cluster ID"), "{said}");
 }

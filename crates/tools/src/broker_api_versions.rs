@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Args;
-use raftsman_client::NodeVersions;
+use raftsman_client::{Client, NodeVersions};
 use raftsman_protocol::ApiKey;
 
 use crate::failure::Failure;
@@ -23,18 +23,20 @@ pub struct BrokerApiVersionsArguments {
 }
 
 pub fn run(arguments: &BrokerApiVersionsArguments) -> Result<ExitCode, Failure> {
-    arguments.connection.run("admin", async |client| {
-        for broker in client.describe_topics(Some(&[])).await?.brokers.values() {
-            let rack = broker.rack.as_deref().unwrap_or("null");
-            let (host, port, id) = (&broker.host, broker.port, broker.node_id);
-            let name = format!("{host}:{port} (id: {id} rack: {rack} isFenced: false)");
-            match client.node_versions(id).await {
-                Ok(versions) => say!("{name} -> (\n{}\n)", lines(&versions).join(",\n")),
-                Err(error) => say!("{name} -> ERROR: {error}"),
-            }
+    arguments.connection.run("admin", async |client| print(&client).await.map(|()| ExitCode::SUCCESS))
+}
+
+pub(crate) async fn print(client: &Client) -> Result<(), Failure> {
+    for broker in client.describe_topics(Some(&[])).await?.brokers.values() {
+        let rack = broker.rack.as_deref().unwrap_or("null");
+        let (host, port, id) = (&broker.host, broker.port, broker.node_id);
+        let name = format!("{host}:{port} (id: {id} rack: {rack} isFenced: false)");
+        match client.node_versions(id).await {
+            Ok(versions) => say!("{name} -> (\n{}\n)", lines(&versions).join(",\n")),
+            Err(error) => say!("{name} -> ERROR: {error}"),
         }
-        Ok(ExitCode::SUCCESS)
-    })
+    }
+    Ok(())
 }
 
 fn lines(versions: &NodeVersions) -> Vec<String> {

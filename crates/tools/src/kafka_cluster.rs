@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use raftsman_client::{Client, NodeDescription};
 
+use crate::broker_api_versions;
 use crate::departure::{replica_warning, vote_warning};
 use crate::failure::Failure;
 use crate::kafka::{ConnectionArguments, Table, TableStyle};
@@ -32,6 +33,14 @@ pub enum ClusterCommand {
         #[arg(long, short)]
         id: i32,
     },
+    /// Unregister a stopped controller that is no longer a voter.
+    UnregisterController {
+        /// The controller.
+        #[arg(long, short)]
+        id: i32,
+    },
+    /// List the API versions that each node supports.
+    ApiVersions,
     /// List the nodes' endpoints.
     ListEndpoints {
         /// Include fenced brokers.
@@ -45,6 +54,11 @@ pub fn run(arguments: &KafkaClusterArguments) -> Result<ExitCode, Failure> {
         match arguments.command {
             ClusterCommand::ClusterId => say!("Cluster ID: {}", client.describe_cluster().await?.cluster_id),
             ClusterCommand::Unregister { id } => unregister(&client, id, arguments.connection.servers()?.0).await?,
+            ClusterCommand::UnregisterController { id } => {
+                client.unregister_controller(id).await?;
+                say!("Controller {id} is no longer registered.");
+            }
+            ClusterCommand::ApiVersions => broker_api_versions::print(&client).await?,
             ClusterCommand::ListEndpoints { include_fenced_brokers } if client.options().at_controllers => {
                 if include_fenced_brokers {
                     let words = "The option --include-fenced-brokers is only supported with --bootstrap-server option";

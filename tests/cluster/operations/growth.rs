@@ -132,6 +132,11 @@ fn initial_controllers_form_a_dynamic_quorum() {
     wait_for_health(cluster.node(2), false, &["Missing: 1 at "]);
     format_and_start(cluster.node(1), &flags);
     wait_for_health(cluster.node(1), true, &["3 of 3 voters"]);
-    run(&cluster, "kafka-metadata-quorum", &["remove-controller", "--controller-id", "2"]);
+    let removed =
+        run(&cluster, "kafka-metadata-quorum", &["remove-controller", "--controller-id", "1", "--unregister"]);
+    assert!(removed.contains("Unregistered KRaft controller 1"), "{removed}");
     wait_for_health(cluster.node(1), true, &["2 of 2 voters"]);
+    let unknown = cluster.tools().run("kafka-cluster", &["unregister-controller", "--id", "9"]);
+    assert!(unknown.as_ref().is_err_and(|error| error.contains("not currently registered")), "{unknown:?}");
+    assert_eq!(run(&cluster, "kafka-cluster", &["api-versions"]).matches("\tProduce(0): ").count(), 3);
 }

@@ -7,6 +7,7 @@ use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsR
 use raftsman_protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 use raftsman_protocol::messages::metadata::{MetadataResponse, MetadataResponseBroker};
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
+use raftsman_protocol::messages::unregister_controller::UnregisterControllerRequest;
 use raftsman_types::ErrorCode;
 
 use crate::connection::check;
@@ -14,6 +15,7 @@ use crate::{Client, ClientError, Connection};
 
 const DESCRIBE_CLUSTER_VERSION: i16 = 2;
 const UNREGISTER_BROKER_VERSION: i16 = 0;
+const UNREGISTER_CONTROLLER_VERSION: i16 = 0;
 /// The types of endpoints (KIP-919).
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
@@ -130,6 +132,18 @@ impl Client {
         let request = UnregisterBrokerRequest { broker_id };
         let answer = self.any_connection().await?.request(&request, UNREGISTER_BROKER_VERSION).await?;
         check(answer.error_code, answer.error_message.as_deref(), || format!("unregistering broker {broker_id}"))
+    }
+
+    /// Removes the registration of a stopped controller (KIP-1312).
+    ///
+    /// # Errors
+    /// The cluster rejects the request, or no server responded.
+    pub async fn unregister_controller(&self, controller_id: i32) -> Result<(), ClientError> {
+        let request = UnregisterControllerRequest { controller_id };
+        let answer = self.any_connection().await?.request(&request, UNREGISTER_CONTROLLER_VERSION).await?;
+        check(answer.error_code, answer.error_message.as_deref(), || {
+            format!("unregistering controller {controller_id}")
+        })
     }
 
     /// The APIs that a broker serves, with their versions.

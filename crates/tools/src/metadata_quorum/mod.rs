@@ -54,6 +54,9 @@ pub enum QuorumCommand {
         /// ID.
         #[arg(long, short = 'd', value_name = "UUID", allow_hyphen_values = true)]
         controller_directory_id: Option<String>,
+        /// Also unregister the controller. A controller that still runs registers again.
+        #[arg(long)]
+        unregister: bool,
         /// Only show what would be done.
         #[arg(long)]
         dry_run: bool,
@@ -64,8 +67,10 @@ pub fn run(arguments: &MetadataQuorumArguments) -> Result<ExitCode, Failure> {
     let (status, replication, human_readable) = match &arguments.command {
         QuorumCommand::Describe { status, replication, human_readable } => (*status, *replication, *human_readable),
         QuorumCommand::AddController { dry_run } => return voters::add(&arguments.connection, *dry_run),
-        QuorumCommand::RemoveController { controller_id, controller_directory_id, dry_run } => {
-            return voters::remove(&arguments.connection, *controller_id, controller_directory_id.as_deref(), *dry_run);
+        QuorumCommand::RemoveController { controller_id, controller_directory_id, unregister, dry_run } => {
+            let connection = &arguments.connection;
+            let removed = voters::remove(connection, *controller_id, controller_directory_id.as_deref(), *dry_run)?;
+            return if *unregister { voters::unregister(connection, *controller_id, *dry_run) } else { Ok(removed) };
         }
     };
     if status == replication {

@@ -7,7 +7,7 @@ use raftsman_client::QuorumEndpoint;
 use raftsman_config::ServerConfig;
 use raftsman_log::dir::MetaProperties;
 use raftsman_log::fs::RealFs;
-use raftsman_types::Uuid;
+use raftsman_types::{ErrorCode, Uuid};
 
 use crate::failure::Failure;
 use crate::kafka::{ClientProperties, ConnectionArguments};
@@ -116,6 +116,28 @@ pub fn remove(
     };
     let done = if dry_run { "DRY RUN of removing " } else { "Removed " };
     say!("{done} KRaft controller {node_id} with directory id {directory_id}");
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Unregisters a controller that was just removed from the voters.
+///
+/// # Errors
+/// The cluster rejects the request. The message has the command that repeats only this step.
+pub fn unregister(connection: &ConnectionArguments, node_id: i32, dry_run: bool) -> Result<ExitCode, Failure> {
+    if !dry_run {
+        let unregistered = connection.run("admin", async |client| match client.unregister_controller(node_id).await {
+            // A controller that never responded has no registration.
+            Err(error) if error.code() == Some(ErrorCode::ControllerIdNotRegistered) => Ok(()),
+            outcome => Ok(outcome?),
+        });
+        unregistered.map_err(|error| {
+            Failure::Said(format!(
+                "Failed to unregister controller {node_id}: {error}\nStop that controller, then run kafka-cluster \
+                 unregister-controller --id {node_id} with the same connection flags"
+            ))
+        })?;
+    }
+    say!("{} KRaft controller {node_id}", if dry_run { "DRY RUN of unregistering" } else { "Unregistered" });
     Ok(ExitCode::SUCCESS)
 }
 

@@ -6,6 +6,29 @@ use rand::RngExt;
 
 use crate::failure::Failure;
 
+/// How record keys are chosen from a range of integers (KIP-1299).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum KeyDistribution {
+    /// Records have no key.
+    None,
+    /// The keys of the range, in turn.
+    Range,
+    /// Random keys of the range.
+    Random,
+}
+
+impl KeyDistribution {
+    /// The key of the record with this number. `range` is at least 1.
+    pub fn key(self, number: u64, range: u32) -> Option<Bytes> {
+        let key = match self {
+            KeyDistribution::None => return None,
+            KeyDistribution::Range => number % u64::from(range),
+            KeyDistribution::Random => rand::rng().random_range(0..u64::from(range)),
+        };
+        Some(key.to_string().into())
+    }
+}
+
 /// What the records of a test contain.
 #[derive(Debug)]
 pub enum Payload {

@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 
 use super::metrics::print_metrics;
 use super::pace::Pace;
-use super::payload::Payload;
+use super::payload::{KeyDistribution, Payload};
 use super::statistics::Statistics;
 use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on, connect, raw_key_value, report_unreachable};
@@ -49,6 +49,12 @@ pub struct ProducerPerformanceArguments {
     /// Delimiter between payloads in --payload-file.
     #[arg(long, default_value = "\\n")]
     payload_delimiter: String,
+    /// How to choose record keys from --record-key-range.
+    #[arg(long, value_enum, ignore_case = true, default_value_t = KeyDistribution::None)]
+    key_distribution: KeyDistribution,
+    /// Number of distinct keys. They are the integers from 0, as text.
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
+    record_key_range: Option<u32>,
     /// Approximate records per second; -1 for no limit.
     #[arg(long, allow_negative_numbers = true)]
     throughput: f64,
@@ -98,6 +104,11 @@ pub fn run(arguments: &ProducerPerformanceArguments) -> Result<ExitCode, Failure
         servers.ok_or_else(|| Failure::Usage("--bootstrap-server or bootstrap.servers is needed".to_owned()))?;
     if arguments.warmup_records >= arguments.num_records {
         return Err(Failure::Usage("--warmup-records must be less than --num-records".to_owned()));
+    }
+    if arguments.record_key_range.is_some() == (arguments.key_distribution == KeyDistribution::None) {
+        return Err(Failure::Usage(
+            "--record-key-range and --key-distribution range or random require each other".to_owned(),
+        ));
     }
     let payload = match (&arguments.payload_file, arguments.record_size) {
         (Some(path), _) => Payload::of_file(path, &arguments.payload_delimiter)?,
@@ -155,6 +166,8 @@ impl Records<'_> {
         if self.count == self.arguments.num_records || self.signals.exit_code().is_some() {
             return None;
         }
+        let key =
+            self.arguments.record_key_range.and_then(|range| self.arguments.key_distribution.key(self.count, range));
         let value = self.payload.make(self.count);
         tokio::select! {
             biased;
@@ -163,7 +176,7 @@ impl Records<'_> {
         }
         self.count += 1;
         let topic = Arc::from(self.arguments.topic.as_str());
-        Some(ProducerRecord { topic, value: Some(value), ..ProducerRecord::default() })
+        Some(ProducerRecord { topic, key, value: Some(value), ..ProducerRecord::default() })
     }
 
     /// Passes the last record on, to be reported when it is acknowledged.
