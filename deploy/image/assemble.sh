@@ -63,13 +63,14 @@ for library in $(ldd /bin/bash | grep -o '/[^ ]*'); do program "$library" "$libr
 program "$2" usr/bin/busybox
 for applet in $("$2" --list); do
     case $applet in
-        bash | busybox) ;;
+        bash | busybox | nohup) ;;
         sh) link bash usr/bin/sh ;;
         nc) program "$here/nc.sh" usr/bin/nc ;;
         env | timeout | xargs) program "$here/launcher.sh" "usr/bin/$applet" ;;
         *) link busybox "usr/bin/$applet" ;;
     esac
 done
+script usr/bin/nohup '#!/bin/sh' "trap '' HUP" 'exec "$@"'
 program "$here/cub.sh" usr/local/bin/cub
 # Its name since Confluent Platform 8.
 link cub usr/local/bin/ub

@@ -9,7 +9,7 @@ use raftsman_settings::{Setting, Value, node};
 use super::input::{ConfigError, Settings, Warning};
 use super::listeners::{is_loopback, own_voter};
 
-const REMEDY: &str = "for one of several nodes, start all with empty log directories and the same \
+const REMEDY: &str = "for one of several nodes, give all nodes before their first start the same \
                       controller.quorum.voters=1@HOST1:9099,2@HOST2:9099 (KAFKA_CFG_CONTROLLER_QUORUM_VOTERS), which \
                       lists each node's node.id or broker.id, its host name and an unused port";
 
