@@ -2,11 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use raftsman_testkit::{
-    ClusterOptions, Need, PATIENCE, ProcessCluster, Tools, execute, http, raftsman_binary, require, wait_until,
-};
+use raftsman_testkit::{ClusterOptions, Need, PATIENCE, ProcessCluster, Tools, http, require, wait_until};
 use rustix::process::Signal;
 
 use super::repairs::{BACKUP, copy, restart_all};
@@ -107,9 +104,9 @@ fn a_new_cluster_with_the_same_id_is_no_second_writer() {
     let (mut lost, mut new) = original_and_twin(bucket.path());
     let cluster_id = lost.tools().ask(async |client| client.describe_cluster().await).unwrap().cluster_id;
     lost.node(1).kill();
-    new.node(1).write_settings_file();
-    let format = ["kafka-storage", "format", &format!("--cluster-id={cluster_id}"), "--config"];
-    execute(Command::new(raftsman_binary()).args(format).arg(new.nodes[0].settings_file())).unwrap();
+    let formatted = format!("version=1\nnode.id=1\ncluster.id={cluster_id}\n");
+    std::fs::create_dir_all(new.nodes[0].data()).unwrap();
+    std::fs::write(new.nodes[0].data().join("meta.properties"), formatted).unwrap();
     let of_lost = files_in(&bucket.path().join(cluster_id).join("writers"));
     new.start_nodes();
     wait_until("the old marker to be removed", PATIENCE, || of_lost.iter().all(|marker| !marker.exists()));

@@ -1,6 +1,6 @@
 use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataRecord, features};
 use raftsman_protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
-use raftsman_types::{BrokerEpoch, Caller, DirectoryId, ErrorCode, IncarnationId, Uuid};
+use raftsman_types::{BrokerEpoch, Caller, DirectoryId, ErrorCode, IncarnationId, Uuid, WallTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
@@ -281,7 +281,7 @@ fn a_stale_entry_fails_all_dependent_requests_as_not_done() {
     bench.tell_image();
     bench.now = 200;
     bench.step(Event::Tick);
-    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), None));
+    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), Some(WallTime(0))));
     bench.commit_all();
     assert_eq!(error_of(&bench.reply(waiting).0), ErrorCode::None);
 }
@@ -316,7 +316,7 @@ fn an_unknown_outcome_causes_a_new_activation() {
     assert_eq!(bench.reply(unknown).0, Err(NotDecided::Unknown));
     assert_eq!(bench.reply(behind).0, Err(NotDecided::NotActive));
     assert_eq!(bench.open.len(), 1);
-    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), None));
+    assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), Some(WallTime(0))));
     bench.commit();
     // Now it would come too late.
     assert_eq!(bench.log.replay(&late_entry), EntryOutcome::Stale);
