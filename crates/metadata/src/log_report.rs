@@ -41,9 +41,10 @@ impl LogSummary {
     }
 
     /// Whether this log has committed records that the other log lacks. Records from before an
-    /// unclean election are no proof, because the election has discarded them.
+    /// unclean election are no proof, because the election has discarded them. A log without
+    /// epochs has only its high watermark to go by, because all its records are deleted.
     pub fn proves_incomplete(&self, other: &LogSummary) -> bool {
-        self.high_watermark > other.end && self.position() > other.position()
+        self.high_watermark > other.end && (self.epochs.is_empty() || self.position() > other.position())
     }
 }
 
@@ -66,6 +67,7 @@ mod tests {
             ("an empty log", log(0, &[(3, 9)]), log(0, &[]), true, false),
             ("a former leader's divergent tail", log(5, &[(2, 9), (1, 5)]), log(6, &[(1, 6)]), false, false),
             ("a committed tail after divergence", log(9, &[(2, 9), (1, 5)]), log(5, &[(1, 6)]), false, true),
+            ("all records deleted", LogSummary { end: 9, ..log(9, &[]) }, log(5, &[(1, 5)]), false, true),
             ("before an unclean election", log(90, &[(1, 90)]), log(7, &[(4, 7), (1, 5)]), false, false),
         ];
         for (name, log, other, extends, proves_incomplete) in cases {

@@ -143,8 +143,9 @@ pub(crate) const UNKNOWN_TOPIC: &str =
     "the cluster has no topic with the id in their partition.metadata; remove them if their topics were deleted";
 pub(crate) const REPLICA_MISSING: &str = "this broker's replicas, or their log directory, are missing; mount the disk, check log.dirs and restart the \
      broker; an unclean leader election discards their records";
-pub(crate) const REPLICA_UNCONFIRMED: &str = "no replica is known to be complete, but this broker has records; \
-    kafka-leader-election --election-type unclean elects the first running replica that exists";
+pub(crate) const REPLICA_UNCONFIRMED: &str = "no replica is known to be complete, but this broker has records; start the brokers \
+    of all replicas; only if some are lost, run kafka-leader-election --election-type unclean, which elects the most \
+    complete running replica";
 const RETAINED: &str =
     "the replicas stay until deletion is resumed; to use them, reassign the partitions to this broker";
 const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is rejected";

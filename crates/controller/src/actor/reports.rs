@@ -15,7 +15,7 @@ use crate::decide::{BrokerReference, BrokerReports, ELECTION_TIMEOUTS, ReportedL
 use crate::heartbeat::Heartbeat;
 
 /// How often the generations of running brokers are recorded.
-const GENERATIONS_INTERVAL: Duration = Duration::from_secs(60);
+const GENERATIONS_INTERVAL: Duration = Duration::from_secs(10);
 /// The time between elections of a partition after its last timeout.
 const ELECTION_INTERVAL: Duration = Duration::from_secs(300);
 /// The most partitions in one request, so that other requests are decided in between.
@@ -157,7 +157,7 @@ impl BrokerReports for CurrentReports<'_> {
         self.reports.generations.get(&broker)
     }
 
-    fn has_shut_down(&self, broker: BrokerId) -> bool {
-        self.returns.has_shut_down(broker)
+    fn has_failed(&self, broker: BrokerId) -> bool {
+        self.returns.has_failed(broker)
     }
 }

@@ -83,7 +83,7 @@ fn the_second_report_of_the_current_epoch_decides_the_election() {
 }
 
 #[test]
-fn generations_of_running_brokers_are_recorded_every_minute() {
+fn generations_of_running_brokers_are_recorded_periodically() {
     let mut bench = Bench::with_broker();
     let directory = DirectoryId(Uuid([1; 16]));
     let mut recorded_after = |ms, generation| {
@@ -92,6 +92,6 @@ fn generations_of_running_brokers_are_recorded_every_minute() {
         send(&mut bench, heartbeat);
         bench.log.generations.get(&BrokerId(1)).map(|generations| generations[&directory])
     };
-    assert_eq!(recorded_after(59_000, 5), None);
-    assert_eq!(recorded_after(60_000, 6), Some(6));
+    assert_eq!(recorded_after(9_000, 5), None);
+    assert_eq!(recorded_after(10_000, 6), Some(6));
 }

@@ -14,8 +14,8 @@ const AVOIDED_FOR: Duration = Duration::from_secs(10);
 pub(super) struct Returns {
     /// When each broker that has ever been away was last seen to leave or to return.
     changed_at: BTreeMap<BrokerId, MonotonicTime>,
-    /// The brokers that have begun a controlled shutdown and were not unfenced since.
-    shut_down: BTreeSet<BrokerId>,
+    /// The brokers that were fenced without a controlled shutdown, and were not unfenced since.
+    failed: BTreeSet<BrokerId>,
 }
 
 impl Returns {
@@ -23,12 +23,12 @@ impl Returns {
     pub(super) fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
         let knows_nothing = before.version == 0;
         self.changed_at.retain(|id, _| after.brokers.contains_key(id));
-        self.shut_down.retain(|id| after.brokers.contains_key(id) && !after.is_active(*id));
+        self.failed.retain(|id| after.brokers.contains_key(id) && !after.is_active(*id));
         for (id, broker) in &after.brokers {
-            if broker.state == BrokerState::ControlledShutdown {
-                self.shut_down.insert(*id);
-            }
             let is_fenced = broker.state == BrokerState::Fenced;
+            if is_fenced && before.is_active(*id) {
+                self.failed.insert(*id);
+            }
             let has_changed = match before.broker(*id) {
                 Some(known) if known.broker_epoch != broker.broker_epoch => true,
                 Some(known) => {
@@ -45,8 +45,8 @@ impl Returns {
         }
     }
 
-    pub(super) fn has_shut_down(&self, id: BrokerId) -> bool {
-        self.shut_down.contains(&id)
+    pub(super) fn has_failed(&self, id: BrokerId) -> bool {
+        self.failed.contains(&id)
     }
 
     /// Whether clients that found the broker dead may not have connected to it since.

@@ -14,30 +14,53 @@ const REGISTRATION_STEP: u64 = 1_000_000;
 pub(crate) struct Generation {
     /// The value on disk. Only this value is reported.
     stored: AtomicU64,
-    /// The value to store next. Locked during the write.
-    next: Mutex<u64>,
+    /// The value to store next. Locked during the write. It is `None` until the broker has registered,
+    /// because a stale directory must not reach the remembered generation by restarting.
+    next: Mutex<Option<u64>>,
 }
 
 impl Generation {
     pub fn new(stored: u64) -> Generation {
-        Generation { stored: AtomicU64::new(stored), next: Mutex::new(stored.saturating_add(1)) }
+        Generation { stored: AtomicU64::new(stored), next: Mutex::default() }
     }
 
     pub fn stored(&self) -> u64 {
         self.stored.load(Ordering::Acquire)
     }
 
-    /// Makes the next generation exceed the one that the controllers remember.
-    pub fn skip_past(&self, remembered: u64) {
-        let mut next = self.next.lock();
-        *next = remembered.max(*next).saturating_add(REGISTRATION_STEP);
+    /// Lets the generation rise, beyond the one that the controllers remember.
+    pub fn begin(&self, remembered: u64) {
+        *self.next.lock() = Some(remembered.max(self.stored()).saturating_add(REGISTRATION_STEP));
     }
 
     pub fn advance(&self, files: &LogDirectory) -> Result<(), DirectoryError> {
-        let mut next = self.next.lock();
-        files.write_generation(*next)?;
-        self.stored.store(*next, Ordering::Release);
-        *next = next.saturating_add(1);
+        if let Some(next) = &mut *self.next.lock() {
+            files.write_generation(*next)?;
+            self.stored.store(*next, Ordering::Release);
+            *next = next.saturating_add(1);
+        }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use raftsman_log::sim::MemoryFs;
+
+    use super::*;
+
+    #[test]
+    fn the_generation_rises_only_after_the_registration() {
+        let files = LogDirectory::open(Arc::new(MemoryFs::new()), "/logs").unwrap();
+        files.write_generation(7).unwrap();
+        let generation = Generation::new(files.read_generation().unwrap());
+        generation.advance(&files).unwrap();
+        assert_eq!((generation.stored(), files.read_generation().unwrap()), (7, 7));
+        generation.begin(9);
+        generation.advance(&files).unwrap();
+        generation.advance(&files).unwrap();
+        assert_eq!((generation.stored(), files.read_generation().unwrap()), (1_000_010, 1_000_010));
     }
 }

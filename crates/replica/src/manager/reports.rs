@@ -32,7 +32,7 @@ impl ReplicaManager {
                      not eligible to lead until they have caught up"
                 );
             }
-            directory.generation.skip_past(remembered);
+            directory.generation.begin(remembered);
         }
         self.advance_generations();
     }

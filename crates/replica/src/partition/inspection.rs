@@ -75,10 +75,13 @@ impl Partition {
     pub fn summarize_log(&self) -> Option<LogSummary> {
         let state = self.state.lock();
         let end = state.log.log_end_offset();
-        let latest = state.log.epoch_of(end - 1).map(|epoch| (epoch, end));
+        // A log whose records are all deleted may still know the epoch at its end.
+        let latest = state.log.epoch_of(end - 1).or(state.log.latest_epoch().filter(|_| end > 0));
+        let latest = latest.map(|epoch| (epoch, end));
         let previous = |(epoch, _): &(LeaderEpoch, Offset)| state.log.known_end_offset_for(LeaderEpoch(epoch.0 - 1));
         let epochs = std::iter::successors(latest, previous).take(LogSummary::MAX_EPOCHS).collect();
-        let high_watermark = state.high_watermark.min(end);
+        // Only committed records are deleted.
+        let high_watermark = state.high_watermark.max(state.log.log_start_offset()).min(end);
         (state.availability == Availability::Online).then_some(LogSummary { end, high_watermark, epochs })
     }
 

@@ -85,7 +85,7 @@ fn deactivate(
     let mut draft = Draft::new(context.image);
     let state = context.image.broker(broker.broker).map(|registration| registration.state);
     if state.is_some_and(&concerns) {
-        generations::record(context, &mut draft, broker.broker);
+        generations::record(context, &mut draft);
         leave(context, &mut draft, broker.broker, Absence::Temporary);
         draft.push(last(broker));
     }
@@ -126,7 +126,7 @@ pub(in crate::decide) fn unfence(
     let mut draft = Draft::new(context.image);
     let is_fenced = context.image.broker(broker.broker).is_some_and(|b| b.state == BrokerState::Fenced);
     if is_fenced {
-        generations::record(context, &mut draft, broker.broker);
+        generations::record(context, &mut draft);
         draft.push(MetadataRecord::UnfenceBroker { broker: broker.broker, broker_epoch: broker.broker_epoch });
         let waiting = partitions_where(draft.image(), |p| p.leader.is_none() && p.has_replica(broker.broker));
         elect_leaderless(context, &mut draft, waiting);

@@ -21,8 +21,16 @@ fn remembered(image: &MetadataImage, reports: &dyn BrokerReports, id: BrokerId) 
     remembered
 }
 
-/// Records the generations that a broker has reported, if they are new.
-pub(super) fn record(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
+/// Records the generations that brokers have reported, if they are new. A change of one broker's state
+/// records those of all brokers, because the quorum may be gone before the others stop.
+pub(super) fn record(context: &DecisionContext<'_>, draft: &mut Draft) {
+    for id in context.image.brokers.keys() {
+        record_broker(context, draft, *id);
+        draft.may_split();
+    }
+}
+
+fn record_broker(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
     let image = draft.image();
     let Some(broker) = image.broker(id).filter(|_| features::has_generations(image)) else { return };
     let mut generations = remembered(image, context.reports, id);
@@ -40,10 +48,7 @@ pub(super) fn record(context: &DecisionContext<'_>, draft: &mut Draft, id: Broke
 
 pub(in crate::decide) fn record_all(context: &DecisionContext<'_>) -> Decision<()> {
     let mut draft = Draft::new(context.image);
-    for id in context.image.brokers.keys() {
-        record(context, &mut draft, *id);
-        draft.may_split();
-    }
+    record(context, &mut draft);
     draft.finish(())
 }
 

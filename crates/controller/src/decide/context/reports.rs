@@ -11,8 +11,8 @@ pub trait BrokerReports {
     /// The time since the last new log of a partition was reported; zero if none was.
     fn since_last_log(&self, at: TopicIdPartition) -> Duration;
     fn generations(&self, broker: BrokerId) -> Option<&Generations>;
-    /// Whether the broker's last registration has ended with a controlled shutdown.
-    fn has_shut_down(&self, broker: BrokerId) -> bool;
+    /// Whether this controller has seen the broker go away without a controlled shutdown.
+    fn has_failed(&self, broker: BrokerId) -> bool;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

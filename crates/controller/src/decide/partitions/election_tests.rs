@@ -82,7 +82,7 @@ impl BrokerReports for EqualLogs {
         None
     }
 
-    fn has_shut_down(&self, _: BrokerId) -> bool {
+    fn has_failed(&self, _: BrokerId) -> bool {
         false
     }
 }

@@ -15,14 +15,14 @@ use crate::decide::context::{Liveness, ReportedLog};
 const SECOND_CANDIDATE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a running broker may take to report its log, or to be unfenced.
 const RUNNING_BROKER_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long reassignment targets wait for a source broker that has failed.
-const FAILED_SOURCE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long they wait after its controlled shutdown: Kafka's `unclean.recovery.timeout.ms`.
-const STOPPED_SOURCE_TIMEOUT: Duration = Duration::from_secs(300);
+/// How long a doubtful candidate of an automatic unclean election waits for a broker that has failed.
+const FAILED_BROKER_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long it waits for a broker that is probably under maintenance: Kafka's `unclean.recovery.timeout.ms`.
+const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The times after a partition's last log report at which its election has to be repeated, in ascending order.
 pub const ELECTION_TIMEOUTS: [Duration; 4] =
-    [SECOND_CANDIDATE_TIMEOUT, RUNNING_BROKER_TIMEOUT, FAILED_SOURCE_TIMEOUT, STOPPED_SOURCE_TIMEOUT];
+    [SECOND_CANDIDATE_TIMEOUT, RUNNING_BROKER_TIMEOUT, FAILED_BROKER_TIMEOUT, MAINTENANCE_TIMEOUT];
 
 pub(super) struct Elected {
     pub leader: BrokerId,
@@ -128,8 +128,11 @@ impl<'a> Outage<'a> {
         let Some(best) = in_order.min_by_key(|id| std::cmp::Reverse(self.position(*id, &candidates))) else {
             return self.empty_candidate();
         };
-        let awaits_source = awaited.iter().any(|source| self.may_return(*source, best));
-        if !self.wanted.unclean && candidates.iter().all(is_added) && awaits_source {
+        // The only candidate of a partition that is recovering from a rollback may be the stale replica.
+        let may_be_stale = candidates.len() == 1 && leaderless.recovery_state == RecoveryState::Recovering;
+        let is_doubtful = !self.wanted.unclean && (may_be_stale || candidates.iter().all(is_added));
+        let mut absent = leaderless.replicas.iter().filter(|id| !candidates.contains(id) && !is_added(id));
+        if is_doubtful && absent.any(|id| self.may_return(*id, awaited.contains(id), best)) {
             return None;
         }
         let is_better = |log: &LogSummary| self.log(best).is_some_and(|best| log.position() > best.position());
@@ -166,7 +169,8 @@ impl<'a> Outage<'a> {
 
     /// The position of a candidate's log. All are equal if one of the candidates cannot report its log.
     fn position(&self, id: BrokerId, candidates: &[BrokerId]) -> Option<impl Ord + use<>> {
-        self.log(id).filter(|_| !self.has_unsupported(candidates)).map(LogSummary::position)
+        let log = self.log(id).filter(|_| !self.has_unsupported(candidates))?;
+        Some((!self.is_proven_incomplete(id), log.position()))
     }
 
     fn has_unsupported(&self, brokers: &[BrokerId]) -> bool {
@@ -209,18 +213,18 @@ impl<'a> Outage<'a> {
         origin.is_source_of(broker) || is_starting
     }
 
-    /// Whether a reassignment's `target` should wait for the replica of a `source` broker.
-    fn may_return(&self, source: BrokerId, target: BrokerId) -> bool {
-        if self.wanted.registering == Some(source) {
+    /// Whether a doubtful `candidate` should wait for an absent replica. Only a complete replica on a
+    /// running broker is awaited without a limit, for example while its disk is repaired.
+    fn may_return(&self, absent: BrokerId, is_complete: bool, candidate: BrokerId) -> bool {
+        let is_running = self.is_running(absent);
+        let is_missing = is_in_missing_directory(self.image, self.before, absent);
+        if self.wanted.registering == Some(absent) || (is_running && is_complete && !is_missing) {
             return true;
         }
-        if is_in_missing_directory(self.image, self.before, source) {
-            return false;
-        }
-        let has_shut_down = self.election.context.reports.has_shut_down(source);
-        let timeout = if has_shut_down { STOPPED_SOURCE_TIMEOUT } else { FAILED_SOURCE_TIMEOUT };
-        // Only a log report makes the controller repeat the election after the timeout.
-        self.is_running(source) || (self.since_last_log < timeout && !self.has_unsupported(&[target]))
+        let has_failed = !is_running && self.election.context.reports.has_failed(absent);
+        let timeout = if has_failed { FAILED_BROKER_TIMEOUT } else { MAINTENANCE_TIMEOUT };
+        // Only the candidate's log report makes the controller repeat the election after the timeout.
+        self.image.broker(absent).is_some() && self.since_last_log < timeout && !self.has_unsupported(&[candidate])
     }
 
     /// A replica that would start empty. Unless an operator forces the election, it is elected only if no

@@ -49,6 +49,10 @@ fn parse_log(words: &[&str]) -> ReportedLog {
     match words {
         ["unsupported"] => ReportedLog::Unsupported,
         ["missing"] => ReportedLog::Missing,
+        ["emptied", end] => {
+            let end = number(end).into();
+            ReportedLog::Known(Arc::new(LogSummary { end, high_watermark: end, epochs: Vec::new() }))
+        }
         [high_watermark, epochs @ ..] => {
             let epochs: Vec<_> = epochs.iter().map(epoch_end).collect();
             let end = epochs.first().map_or(0, |(_, end)| *end);
@@ -72,7 +76,7 @@ impl BrokerReports for Reports {
         self.generations.get(&broker)
     }
 
-    fn has_shut_down(&self, broker: BrokerId) -> bool {
-        self.shut_down.contains(&broker)
+    fn has_failed(&self, broker: BrokerId) -> bool {
+        !self.shut_down.contains(&broker)
     }
 }
