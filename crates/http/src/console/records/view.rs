@@ -132,10 +132,16 @@ mod tests {
         )
     }
 
-    #[test]
-    fn the_standard_notation_omits_protobuf_zeros() {
-        let text = |query| show(&record(None, b"\0\0\0\0\x04\x02\x02"), query)["value"]["decoded"]["text"].take();
-        assert_eq!([text(""), text("notation=standard")], [r#"{"n":0}"#, "{}"]);
+    #[tokio::test]
+    async fn the_standard_notation_omits_protobuf_zeros() {
+        let (sample, record) = (Sample::default(), record(None, b"\0\0\0\0\x04\x02\x02"));
+        for (uri, expected) in [("/", r#"{"n":0}"#), ("/?notation=standard", "{}")] {
+            let layout = Layout::of(&Query::of(&uri.parse().unwrap())).unwrap();
+            let decoder = layout.decoder(sample.schemas());
+            decoder.prepare(&record).await;
+            let shown = view(&Content::new(&record, &decoder, &layout), Status::Committed, Detail::LIST);
+            assert_eq!(shown["value"]["decoded"]["text"], expected, "{shown}");
+        }
     }
 
     #[test]

@@ -372,9 +372,9 @@ mod tests {
         assert_eq!(tokio::join!(slow, others).0.unwrap(), Ok(()));
     }
 
-    #[test]
-    fn the_notation_decides_what_a_decimal_string_means() {
-        let registry = Sample::default().current().unwrap();
+    #[tokio::test]
+    async fn the_notation_decides_what_a_decimal_string_means() {
+        let registry = Sample::default().schemas().fresh().await.unwrap();
         let version = registry.latest(&Subject::new("t-key")).unwrap();
         let schema = Schema::parse(Format::Avro, r#"{"type":"bytes","logicalType":"decimal","scale":2}"#, &[]).unwrap();
         let stored = |notation: Value| {
