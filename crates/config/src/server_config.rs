@@ -85,10 +85,13 @@ impl ServerConfig {
         let named = settings.list(node::PROCESS_ROLES);
         let roles = Roles { broker: named.contains(&"broker"), controller: named.contains(&"controller") };
         let node_id = node_id(&settings)?;
+        let log_dirs = log_dirs(&settings)?;
+        let metadata_log_dir = metadata_log_dir(&settings, &log_dirs)?;
         let wanted = RolesWanted { broker: roles.broker, controller: roles.controller };
         let listeners = ListenerMap::derive(
             &settings,
             wanted,
+            listeners::has_earlier_data(log_dirs.iter().chain([&metadata_log_dir])),
             |is_requested| {
                 own_cluster::host_among_voters(&settings)
                     .unwrap_or_else(|| own_host(is_requested || settings.has_file()))
@@ -98,11 +101,6 @@ impl ServerConfig {
         let authorizer = authorizer::derive(&settings, warnings)?;
         let own = listeners.controller.as_ref().zip(listeners.controller_advertised.as_ref());
         let quorum = Quorum::derive(&settings, node_id, roles.controller, own)?;
-        let log_dirs = log_dirs(&settings)?;
-        let metadata_log_dir = match settings.text(node::METADATA_LOG_DIR) {
-            Some(path) => local_path(&settings, node::METADATA_LOG_DIR, path)?,
-            None => log_dirs[0].clone(),
-        };
         let alone = matches!(quorum.voters.as_slice(), [only] if only.node_id == node_id) && roles.controller;
         let replication_factor = |key: Setting<i16>| own_cluster::replication_factor(&settings, key, alone);
         let offsets_topic_replication_factor = replication_factor(node::OFFSETS_TOPIC_REPLICATION_FACTOR)?;
@@ -247,6 +245,11 @@ fn log_dirs(settings: &Settings) -> Result<Vec<PathBuf>, ConfigError> {
         Some(i) => Err(settings.refuse(key, format!("each directory once; {} is listed twice", dirs[i].display()))),
         None => Ok(dirs),
     }
+}
+
+fn metadata_log_dir(settings: &Settings, log_dirs: &[PathBuf]) -> Result<PathBuf, ConfigError> {
+    let key = node::METADATA_LOG_DIR;
+    settings.text(key).map_or_else(|| Ok(log_dirs[0].clone()), |path| local_path(settings, key, path))
 }
 
 /// Refuses Windows paths on other systems, where they would name a folder like `C:kafkadata` below

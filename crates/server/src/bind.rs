@@ -4,7 +4,7 @@
 use std::io;
 use std::net::Ipv4Addr;
 
-use raftsman_config::{ControllerBinding, Endpoint, ListenerMap};
+use raftsman_config::{ControllerBinding, Endpoint, ListenerMap, ServerConfig, mark_restricted_binding};
 use raftsman_net::listener::ListeningSocket;
 
 /// Why a listener cannot be opened.
@@ -61,6 +61,22 @@ pub fn bind(listeners: &ListenerMap, listener: &Endpoint) -> Result<ListeningSoc
     bind_endpoint(fallback, listeners.is_ipv4_only)
 }
 
+/// Keeps the next start from taking this node's data for that of a release before 0.3.0.
+pub fn remember_binding(config: &ServerConfig) {
+    if !matches!(config.listeners.controller_binding, ControllerBinding::Added { .. }) {
+        return;
+    }
+    for directory in config.directories() {
+        if let Err(error) = mark_restricted_binding(&directory) {
+            tracing::warn!(
+                "cannot write to {}: {error}. Set listeners, or the next start may open the controller listener on \
+                 all interfaces",
+                directory.display()
+            );
+        }
+    }
+}
+
 fn bind_endpoint(listener: &Endpoint, is_ipv4_only: bool) -> Result<ListeningSocket, BindError> {
     let bound = match listener.host.as_str() {
         "" | "0.0.0.0" if is_ipv4_only => ListeningSocket::bind_address((Ipv4Addr::UNSPECIFIED, listener.port).into()),
@@ -82,7 +98,7 @@ mod tests {
 
     fn listeners(variables: &[(&str, &str)]) -> ListenerMap {
         let variables = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-        raftsman_config::ServerConfig::load(None, &[], variables).unwrap().0.listeners
+        ServerConfig::load(None, &[], variables).unwrap().0.listeners
     }
 
     #[test]
@@ -94,6 +110,19 @@ mod tests {
         map.controller_binding = ControllerBinding::Added { fallback: None };
         let error = bind(&map, &controller).unwrap_err().to_string();
         assert!(error.contains("set listeners=PLAINTEXT://:9092,CONTROLLER://:9093"), "{error}");
+    }
+
+    #[test]
+    fn a_new_node_keeps_its_binding_after_it_has_joined() {
+        let directory = tempfile::tempdir().unwrap();
+        let overrides = [("log.dirs".to_owned(), directory.path().display().to_string())];
+        let load = || ServerConfig::load(None, &overrides, std::iter::empty()).unwrap().0;
+        let first = load();
+        std::fs::write(directory.path().join("meta.properties"), "raftsman.joined=true\n").unwrap();
+        remember_binding(&load());
+        assert_eq!(load().listeners.controller_binding, ControllerBinding::Inherited);
+        remember_binding(&first);
+        assert_eq!(load().listeners, first.listeners);
     }
 
     #[test]

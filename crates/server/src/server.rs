@@ -8,7 +8,7 @@ use raftsman_controller::{Controller, ControllerHandle};
 use raftsman_http::Status;
 use tokio::sync::{oneshot, watch};
 
-use crate::bind::{BindError, bind};
+use crate::bind::{BindError, bind, remember_binding};
 use crate::directories::{Directories, DirectoriesError, check_metadata_location};
 use crate::network::{check_open_files, raise_open_files};
 use crate::node_security::NodeSecurity;
@@ -83,6 +83,7 @@ impl Server {
         }
         let security = NodeSecurity::load(&config)?;
         let mut directories = prepare_directories(&config)?;
+        remember_binding(&config);
         let controller = start_controller(&config, &security, &directories, &mut sockets)?;
         let broker = match config.roles.broker {
             true => {

@@ -8,7 +8,7 @@ use super::legacy::LegacyAddress;
 use super::map::RolesWanted;
 use crate::input::Settings;
 
-const CLIENT_PORT: u16 = 9092;
+pub(super) const CLIENT_PORT: u16 = 9092;
 /// Ports for controllers are searched from here on.
 const CONTROLLER_PORT: u16 = 9093;
 

@@ -5,6 +5,8 @@ use raftsman_settings::{Setting, node};
 use super::endpoint::{Endpoint, is_wildcard, join_host_port, parse_host_port};
 use crate::input::{ConfigError, Settings, Warning};
 
+const A_PORT: &str = "a port from 0 to 65535";
+
 /// The parts of an address that are set.
 #[derive(Debug, Default)]
 pub(super) struct LegacyAddress {
@@ -15,34 +17,29 @@ pub(super) struct LegacyAddress {
 impl LegacyAddress {
     /// From `host.name` and `port`, unless `listeners` overrides them.
     pub fn bound(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<LegacyAddress, ConfigError> {
-        let address = LegacyAddress::read(settings, [node::HOST_NAME, node::PORT], node::LISTENERS.name(), warnings)?;
-        Ok(LegacyAddress { host: address.host.filter(|host| !is_wildcard(host)), ..address })
-    }
-
-    fn read(
-        settings: &Settings,
-        [host_key, port_key]: [Setting<String>; 2],
-        successor: &str,
-        warnings: &mut Vec<Warning>,
-    ) -> Result<LegacyAddress, ConfigError> {
-        if settings.as_written(successor).is_some_and(|value| !value.is_empty()) {
-            let why = format!("{successor} takes precedence");
-            warnings.extend([host_key, port_key].into_iter().filter_map(|key| ignored(settings, key, &why)));
+        if is_overridden(settings, [node::HOST_NAME, node::PORT], node::LISTENERS.name(), warnings) {
             return Ok(LegacyAddress::default());
         }
-        let host = settings.text(host_key).map(|text| {
-            let bare = text.trim_start_matches('[').trim_end_matches(']');
-            let is_host = !bare.contains(':') || bare.split('%').next().is_some_and(is_ipv6);
-            let parsed = parse_host_port(&join_host_port(bare, 0)).filter(|_| is_host);
-            parsed
-                .map(|(host, _)| host)
-                .ok_or_else(|| settings.refuse(host_key, "a host name or address, without a port"))
+        let host = settings.text(node::HOST_NAME).map(|text| {
+            parse_host(text).ok_or_else(|| settings.refuse(node::HOST_NAME, "a host name or address, without a port"))
         });
-        let port = settings
-            .text(port_key)
-            .map(|text| text.parse().map_err(|_| settings.refuse(port_key, "a port from 0 to 65535")));
-        Ok(LegacyAddress { host: host.transpose()?, port: port.transpose()? })
+        let port = settings.text(node::PORT).map(|text| text.parse().map_err(|_| settings.refuse(node::PORT, A_PORT)));
+        Ok(LegacyAddress { host: host.transpose()?.filter(|host| !is_wildcard(host)), port: port.transpose()? })
     }
+}
+
+fn is_overridden(settings: &Settings, keys: [Setting<String>; 2], by: &str, warnings: &mut Vec<Warning>) -> bool {
+    let is_set = settings.as_written(by).is_some_and(|value| !value.is_empty());
+    if is_set {
+        warnings.extend(keys.into_iter().filter_map(|key| ignored(settings, key, &format!("{by} takes precedence"))));
+    }
+    is_set
+}
+
+fn parse_host(text: &str) -> Option<String> {
+    let bare = text.trim_start_matches('[').trim_end_matches(']');
+    let is_host = !bare.contains(':') || bare.split('%').next().is_some_and(is_ipv6);
+    parse_host_port(&join_host_port(bare, 0)).filter(|_| is_host).map(|(host, _)| host)
 }
 
 fn is_ipv6(text: &str) -> bool {
@@ -50,28 +47,34 @@ fn is_ipv6(text: &str) -> bool {
 }
 
 /// The entry that `advertised.host.name` and `advertised.port` stand for. They apply to the
-/// listener PLAINTEXT, or to the only client listener.
+/// listener PLAINTEXT, or to the only client listener. Unusable values are ignored, as they were before 0.3.0.
 pub(super) fn advertised_entry(
     settings: &Settings,
     clients: &[Endpoint],
     warnings: &mut Vec<Warning>,
-) -> Result<Option<Endpoint>, ConfigError> {
+) -> Option<Endpoint> {
     let keys = [node::ADVERTISED_HOST_NAME, node::ADVERTISED_PORT];
-    let LegacyAddress { host, port } =
-        LegacyAddress::read(settings, keys, node::ADVERTISED_LISTENERS.name(), warnings)?;
-    if host.is_none() && port.is_none() {
-        return Ok(None);
+    if is_overridden(settings, keys, node::ADVERTISED_LISTENERS.name(), warnings) {
+        return None;
     }
-    if host.as_deref().is_some_and(is_wildcard) {
-        return Err(settings.refuse(keys[0], "a name or address that clients can connect to"));
+    let host = settings.text(keys[0]).and_then(parse_host).filter(|host| !is_wildcard(host));
+    let port: Option<u16> = settings.text(keys[1]).and_then(|text| text.parse().ok());
+    let a_host = "a name or address that clients can connect to, without a port";
+    for (key, is_usable, allowed) in [(keys[0], host.is_some(), a_host), (keys[1], port.is_some(), A_PORT)] {
+        if !is_usable && settings.text(key).is_some() {
+            warnings.extend(ignored(settings, key, &format!("it is not {allowed}")));
+        }
+    }
+    if host.is_none() && port.is_none() {
+        return None;
     }
     let Some(listener) = clients.iter().find(|it| it.name == "PLAINTEXT" || clients.len() == 1) else {
         let why = "the node has no listener PLAINTEXT; set advertised.listeners";
         warnings.extend(keys.into_iter().filter_map(|key| ignored(settings, key, why)));
-        return Ok(None);
+        return None;
     };
     let host = host.or_else(|| (!listener.is_wildcard()).then(|| listener.host.clone())).unwrap_or_default();
-    Ok(Some(Endpoint { name: listener.name.clone(), host, port: port.unwrap_or(listener.port) }))
+    Some(Endpoint { name: listener.name.clone(), host, port: port.unwrap_or(listener.port) })
 }
 
 pub(super) fn ignored(settings: &Settings, key: Setting<String>, why: &str) -> Option<Warning> {

@@ -47,6 +47,8 @@ pub enum ControllerBinding {
     /// only. The node then binds `fallback`, which exists only if it grants no access that the
     /// node's other listeners deny.
     Added { fallback: Option<Endpoint> },
+    /// The node added it on all interfaces, as the release did that wrote its data.
+    Inherited,
 }
 
 /// The roles of the node whose listeners are derived.
@@ -61,6 +63,7 @@ impl ListenerMap {
     pub(crate) fn derive(
         settings: &Settings,
         roles: RolesWanted,
+        has_earlier_data: bool,
         own_host: impl Fn(bool) -> String,
         warnings: &mut Vec<Warning>,
     ) -> Result<ListenerMap, ConfigError> {
@@ -82,7 +85,7 @@ impl ListenerMap {
             listeners.into_iter().partition(|listener| controller_names.contains(&listener.name));
         check_roles(settings, &roles, &controllers, &brokers, &controller_names)?;
         let inter_broker = inter_broker_listener(settings, &brokers, roles.broker)?;
-        configured.extend(legacy::advertised_entry(settings, &brokers, warnings)?);
+        configured.extend(legacy::advertised_entry(settings, &brokers, warnings));
         let is_requested = configured.iter().any(|entry| entry.host.is_empty());
         let mut own_host = OwnHost::new(|| own_host(is_requested));
         configured.iter_mut().filter(|entry| entry.host.is_empty()).for_each(|entry| entry.host = own_host.get());
@@ -115,18 +118,39 @@ impl ListenerMap {
             is_ipv4_only: settings.java_options().get(IPV4_ONLY).is_some_and(|it| it.eq_ignore_ascii_case("true")),
         };
         let Some(added) = added else { return Ok(map) };
-        let fallback = map.fallback_for(settings, added)?;
+        let may_widen = map.may_widen(settings, &added)?;
+        if may_widen && has_earlier_data {
+            let inherited = Endpoint { host: String::new(), port: defaults::controller_port(&map.broker), ..added };
+            let advertised = controller_endpoint(&inherited, &configured, &mut own_host);
+            return Ok(map.inherit(inherited, advertised, warnings));
+        }
+        let fallback = (may_widen && !added.is_loopback()).then_some(Endpoint { host: String::new(), ..added });
         Ok(ListenerMap { controller_binding: ControllerBinding::Added { fallback }, ..map })
     }
 
-    /// The default of `listeners` on all interfaces, if the client listeners are no more restricted.
-    fn fallback_for(&self, settings: &Settings, added: Endpoint) -> Result<Option<Endpoint>, ConfigError> {
+    /// Whether the `added` listener on all interfaces would grant no access that the configuration denies.
+    fn may_widen(&self, settings: &Settings, added: &Endpoint) -> Result<bool, ConfigError> {
         let is_restricted = settings.is_given(node::LISTENERS)
-            || added.is_loopback()
-            || !self.broker.iter().all(Endpoint::is_wildcard)
+            || LegacyAddress::bound(settings, &mut Vec::new())?.host.is_some()
             || (is_closed(settings, self)? && !authenticates(settings, self, &added.name)?);
-        let port = defaults::controller_port(&self.broker);
-        Ok((!is_restricted).then_some(Endpoint { host: String::new(), port, ..added }))
+        Ok(!is_restricted)
+    }
+
+    fn inherit(self, listener: Endpoint, advertised: Endpoint, warnings: &mut Vec<Warning>) -> ListenerMap {
+        let restricted = Endpoint { host: "127.0.0.1".to_owned(), ..listener.clone() };
+        let all: Vec<String> = self.broker.iter().chain([&restricted]).map(ToString::to_string).collect();
+        warnings.push(Warning::Assumed(format!(
+            "listeners is not set and the data is from before 0.3.0, so {listener} stays on all interfaces. To \
+             restrict it, set listeners={}, with this node's own address instead of 127.0.0.1 if other nodes \
+             connect to it",
+            all.join(",")
+        )));
+        ListenerMap {
+            controller: Some(listener),
+            controller_advertised: Some(advertised),
+            controller_binding: ControllerBinding::Inherited,
+            ..self
+        }
     }
 
     /// The names of this node's listeners, and of the one at which it reaches controllers.
@@ -198,6 +222,14 @@ fn configured_listeners(
     let clients = defaults::client_listeners(&bound, &of_clients);
     if bound.port.is_some_and(|port| clients.iter().all(|listener| listener.port != port)) {
         warnings.extend(legacy::ignored(settings, node::PORT, "the listeners use the ports of advertised.listeners"));
+    } else if let Some(port) = bound.port.filter(|port| *port != defaults::CLIENT_PORT)
+        && matches!(of_clients[..], [only] if only.name == "PLAINTEXT")
+    {
+        warnings.push(Warning::Assumed(format!(
+            "listener PLAINTEXT is on port {port}, because port (KAFKA_PORT) is set and listeners is not. Before \
+             0.3.0 it was on {}: if advertised.listeners leads to that port, remove the setting",
+            defaults::CLIENT_PORT
+        )));
     }
     Ok(clients)
 }

@@ -8,6 +8,7 @@ mod map;
 mod protocols;
 mod sasl;
 mod tls;
+mod upgrade;
 mod warnings;
 
 pub(super) use authentication::{is_closed, unauthenticated};
@@ -22,4 +23,6 @@ pub(super) use sasl::sasl_settings;
 pub use sasl::{NodeTraffic, is_generated, login, sasl_differences, sasl_server, trial_login};
 pub(super) use tls::check_effect;
 pub use tls::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
+pub(crate) use upgrade::has_earlier_data;
+pub use upgrade::mark_restricted_binding;
 pub(super) use warnings::warnings;

@@ -30,9 +30,9 @@ fn an_added_controller_listener_is_on_loopback_or_at_the_address_among_the_voter
         ("controller.listener.names=QUORUM".to_owned(), "QUORUM://127.0.0.1:9093", ""),
         ("controller.quorum.bootstrap.servers=localhost:9093 node.id=1".to_owned(), "CONTROLLER://127.0.0.1:9093", ""),
         ("controller.quorum.voters=1@localhost:9093 node.id=1".to_owned(), "CONTROLLER://localhost:9093", ""),
-        ("advertised.listeners=CONTROLLER://a:7".to_owned(), "CONTROLLER://a:7", "CONTROLLER://:9093"),
-        (VOTERS.to_owned(), "CONTROLLER://a:19093", "CONTROLLER://:9093"),
-        (format!("{VOTERS} {SASL} {secured}"), "CONTROLLER://a:19093", "CONTROLLER://:9093"),
+        ("advertised.listeners=CONTROLLER://a:7".to_owned(), "CONTROLLER://a:7", "CONTROLLER://:7"),
+        (VOTERS.to_owned(), "CONTROLLER://a:19093", "CONTROLLER://:19093"),
+        (format!("{VOTERS} {SASL} {secured}"), "CONTROLLER://a:19093", "CONTROLLER://:19093"),
         (format!("{VOTERS} {SASL}"), "CONTROLLER://a:19093", ""),
         (format!("{VOTERS} host.name=a"), "CONTROLLER://a:19093", ""),
         (format!("{bitnami} listener.security.protocol.map=PLAINTEXT:PLAINTEXT"), "CONTROLLER://a:9093", ""),
@@ -45,13 +45,52 @@ fn an_added_controller_listener_is_on_loopback_or_at_the_address_among_the_voter
 }
 
 #[test]
+fn host_name_keeps_a_controller_only_node_from_falling_back() {
+    for (more, fallback) in [("", "CONTROLLER://:19093"), ("host.name=127.0.0.1", "")] {
+        let listeners = load(&format!("process.roles=controller {VOTERS} {more}")).unwrap().0.listeners;
+        assert_eq!(listeners.controller_binding, ControllerBinding::Added { fallback: Endpoint::parse(fallback) });
+    }
+}
+
+#[test]
+fn a_node_with_earlier_data_keeps_its_controller_listener_unless_it_is_restricted() {
+    let directory = tempfile::tempdir().unwrap();
+    let load = |settings: &str| load(&format!("log.dirs={} {settings}", directory.path().display())).unwrap();
+    let properties = directory.path().join("meta.properties");
+    std::fs::write(&properties, "node.id=1\n").unwrap();
+    assert_eq!(joined(load("").0.listeners.controllers()), "CONTROLLER://127.0.0.1:9093", "only formatted");
+    std::fs::write(&properties, "node.id=1\nraftsman.joined=true\n").unwrap();
+    for (settings, listener) in [
+        ("", "CONTROLLER://:9093"),
+        (VOTERS, "CONTROLLER://:9093"),
+        ("process.roles=controller node.id=1 controller.quorum.voters=1@localhost:9093", "CONTROLLER://:9093"),
+        (SASL, "CONTROLLER://127.0.0.1:9093"),
+        ("host.name=127.0.0.1", "CONTROLLER://127.0.0.1:9093"),
+        ("listeners=PLAINTEXT://:9092", "CONTROLLER://127.0.0.1:9093"),
+    ] {
+        let (config, warnings) = load(settings);
+        assert_eq!(joined(config.listeners.controllers()), listener, "{settings}");
+        assert_eq!(warnings.contains("To restrict it"), listener == "CONTROLLER://:9093", "{settings}: {warnings}");
+    }
+}
+
+#[test]
 fn legacy_addresses_apply_unless_listeners_override_them() {
     let two = "advertised.listeners=PLAINTEXT://a:1,SSL://a:2";
     for (settings, bound, advertised, warning) in [
         ("host.name=127.0.0.1 port=9093", "PLAINTEXT://127.0.0.1:9093", "PLAINTEXT://127.0.0.1:9093", ""),
         ("host.name=::1 advertised.port=7", "PLAINTEXT://[::1]:9092", "PLAINTEXT://[::1]:7", ""),
         ("host.name=0.0.0.0 port=1 advertised.host.name=a", "PLAINTEXT://:1", "PLAINTEXT://a:1", ""),
-        ("host.name=h port=1 advertised.listeners=PLAINTEXT://a:2", "PLAINTEXT://h:1", "PLAINTEXT://a:2", ""),
+        ("host.name=h port=1 advertised.listeners=PLAINTEXT://a:2", "PLAINTEXT://h:1", "PLAINTEXT://a:2", "on port 1,"),
+        ("port=9092 advertised.listeners=PLAINTEXT://a:2", "PLAINTEXT://:9092", "PLAINTEXT://a:2", ""),
+        ("host.name=h advertised.host.name=0.0.0.0", "PLAINTEXT://h:9092", "PLAINTEXT://h:9092", "is ignored"),
+        (
+            "host.name=h advertised.host.name=a:1 advertised.port=2",
+            "PLAINTEXT://h:9092",
+            "PLAINTEXT://h:2",
+            "without a",
+        ),
+        ("advertised.host.name=a advertised.port=x", "PLAINTEXT://:9092", "PLAINTEXT://a:9092", "is not a port"),
         ("listeners=SSL://0.0.0.0:1 advertised.host.name=a", "SSL://0.0.0.0:1", "SSL://a:1", ""),
         ("listeners=PLAINTEXT://h:1 port=junk", "PLAINTEXT://h:1", "PLAINTEXT://h:1", "listeners takes precedence"),
         (&format!("{two} host.name=h port=3"), "PLAINTEXT://h:1 SSL://h:2", "PLAINTEXT://a:1 SSL://a:2", "port ("),
@@ -61,7 +100,7 @@ fn legacy_addresses_apply_unless_listeners_override_them() {
         assert_eq!([joined(&listeners.broker), joined(&listeners.advertised)], [bound, advertised], "{settings}");
         assert!(warnings.contains(warning) && warnings.is_empty() == warning.is_empty(), "{settings}: {warnings}");
     }
-    for setting in ["port=65536", "host.name=h:9092", "advertised.host.name=0.0.0.0", "advertised.port=x"] {
+    for setting in ["port=65536", "host.name=h:9092"] {
         let error = load(setting).unwrap_err().to_string();
         assert!(error.starts_with(setting), "{error}");
     }
