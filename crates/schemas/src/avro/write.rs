@@ -29,17 +29,18 @@ pub(super) fn encode(model: &Model, value: &Json, json_bytes: usize, notation: N
 pub(super) fn encode_either(model: &Model, value: &Json, json_bytes: usize) -> Result<Vec<u8>, Fault> {
     let ambiguous = |what: &str| {
         Fault::new(format!(
-            "{what}; set \"notation\" to \"standard\" (Avro's JSON encoding) or \"readable\" (as the console shows it)"
+            "{what} set \"notation\" to \"standard\" (Avro's JSON encoding) or \"readable\" (as the console shows it)"
         ))
     };
     let readable = || encode(model, value, json_bytes, Notation::Readable);
     match write(model, value, json_bytes, Notation::Standard) {
         Err(_) | Ok((_, Decimals { has_invalid: true, .. })) => readable(),
-        Ok((_, Decimals { like_a_number: Some(text), .. })) => {
-            Err(ambiguous(&format!("the decimal {text} is ambiguous: it can be a number or bytes")))
-        }
+        Ok((_, Decimals { like_an_amount: Some(text), .. })) => Err(ambiguous(&format!(
+            "the decimal {text} is ambiguous: a short string can be a typed amount or the decimal's bytes. Send a \
+             JSON number without quotes, or"
+        ))),
         Ok((standard, _)) => match readable() {
-            Ok(readable) if readable != standard => Err(ambiguous("a UUID or a union's value is ambiguous")),
+            Ok(readable) if readable != standard => Err(ambiguous("a UUID or a union's value is ambiguous;")),
             _ => Ok(standard),
         },
     }
@@ -65,8 +66,8 @@ fn write(model: &Model, value: &Json, json_bytes: usize, notation: Notation) -> 
 /// Evidence on whether the decimals that were written as bytes were meant as bytes.
 #[derive(Clone, Default)]
 struct Decimals {
-    /// The first one whose text is also a number, quoted.
-    like_a_number: Option<String>,
+    /// The first one that a person may have typed, quoted.
+    like_an_amount: Option<String>,
     /// Whether one is no value of its type, for example because it exceeds the precision.
     has_invalid: bool,
 }
@@ -84,10 +85,17 @@ impl Decimals {
             Logical::BigDecimal => bytes.first().is_some_and(|it| it % 2 == 0 && usize::from(it / 2) + 1 < bytes.len()),
             _ => return,
         };
-        if self.like_a_number.is_none() && Decimal::parse(text).is_some() {
-            self.like_a_number = Some(quote(text));
+        if self.like_an_amount.is_none() && looks_typed(text) {
+            self.like_an_amount = Some(quote(text));
         }
     }
+}
+
+/// Whether the text may be an amount, even a mistyped one such as `£1,5`, or a placeholder such as `N/A`.
+fn looks_typed(text: &str) -> bool {
+    let is_printable = |text: &str| !text.contains(char::is_control);
+    (text.is_ascii() && is_printable(text))
+        || (text.contains(|c: char| c.is_ascii_digit()) && is_printable(text.trim()))
 }
 
 #[derive(Clone, Copy)]

@@ -112,7 +112,14 @@ fn without_a_notation_only_unambiguous_values_are_stored() {
     );
     for (schema, given, stored) in [
         (MONEY, "123.45", Some("123.45")),
-        (MONEY, "'N '", Some("200.00")),
+        (MONEY, "'Né'", Some("202.01")),
+        (MONEY, r"'\u00041'", Some("10.73")),
+        (&logical("bytes", "decimal"), "'1,5'", None),
+        (MONEY, "'$5'", None),
+        (MONEY, "'5£'", None),
+        (&logical("bytes", "decimal"), "'N/A'", None),
+        (&logical("bytes", "decimal"), "'12,50'", None),
+        (&logical("bytes", "decimal"), "'1 000'", None),
         (MONEY, r"'\u0004â'", Some("12.50")),
         (MONEY, "'12.50'", Some("12.50")),
         (MONEY, "'09'", None),
@@ -135,6 +142,7 @@ fn without_a_notation_only_unambiguous_values_are_stored() {
             (outcome, _) => panic!("{given}: {outcome:?}"),
         }
     }
+    assert!(avro(MONEY).encode_either(&json("'09'")).unwrap_err().to_string().contains("Send a JSON number"));
     assert!(avro(MONEY).encode_either(&json("'12,50'")).unwrap_err().to_string().contains("such as 12.50"));
 }
 
