@@ -112,7 +112,13 @@ fn health_warns_if_acls_hide_topics_or_the_quorum() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
     create_topic(&cluster, "1");
     run(&cluster, "kafka-acls", &["--add", "--allow-principal", "User:*", "--operation", "All", "--cluster"]);
-    wait_for_health(cluster.node(1), true, &["Partitions: 1"]);
+    assert!(!wait_for_health(cluster.node(1), true, &["Partitions: 1"]).contains("DescribeConfigs"));
+    run(
+        &cluster,
+        "kafka-acls",
+        &["--add", "--deny-principal", "User:*", "--operation", "DescribeConfigs", "--cluster"],
+    );
+    wait_for_health(cluster.node(1), true, &["Warning: listeners without authentication", "needs DescribeConfigs"]);
     for (resource, text) in
         [("--topic=orders", "Describe on these topics: orders"), ("--cluster", "Describe on the cluster")]
     {

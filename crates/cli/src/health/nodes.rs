@@ -28,6 +28,8 @@ pub struct Nodes {
 struct Listeners {
     advertised: String,
     unauthenticated: String,
+    /// Whether the user lacks the permission to read them.
+    is_denied: bool,
 }
 
 /// Probes the brokers, the other bootstrap `servers` and the missing voters.
@@ -44,9 +46,16 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
         tokio::join!(join_all(brokers().map(|broker| probe(client, cluster, broker))), join_all(others));
     let mut addresses: Vec<_> = cluster.brokers.iter().map(|broker| (broker.node_id, address_of(broker))).collect();
     let (mut loopback, mut problems, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
+    if of_brokers.iter().flatten().any(|listeners| listeners.is_denied) {
+        warnings.push(
+            "Warning: listeners without authentication may be missing from this report: the user needs \
+             DescribeConfigs on the cluster"
+                .to_owned(),
+        );
+    }
     for (id, probed) in brokers().map(|broker| broker.node_id).zip(of_brokers) {
         match probed {
-            Ok(Listeners { advertised, unauthenticated }) => {
+            Ok(Listeners { advertised, unauthenticated, .. }) => {
                 for entry in explicit_entries(&advertised) {
                     let list = if entry.is_loopback() { &mut loopback } else { &mut addresses };
                     list.push((id, join_host_port(&entry.host, entry.port)));
@@ -95,7 +104,11 @@ async fn probe(client: &Client, cluster: &ClusterDescription, broker: &NodeDescr
         Ok(Ok((advertised, unauthenticated))) => Ok(Listeners {
             advertised: advertised.unwrap_or_default(),
             unauthenticated: unauthenticated.unwrap_or_default(),
+            is_denied: false,
         }),
+        Ok(Err(error)) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => {
+            Ok(Listeners { is_denied: true, ..Listeners::default() })
+        }
         // A broker rejects requests for the settings of another broker.
         Ok(Err(error)) if error.code() == Some(ErrorCode::InvalidRequest) => {
             Err(format!("Wrong advertised.listeners: node {id} advertises {address}, where another broker responds"))
