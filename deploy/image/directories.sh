@@ -84,12 +84,12 @@ choose_directories() {
     fi
     directories=$(setting log.dirs LOG_DIRS),$(setting metadata.log.dir METADATA_LOG_DIR)
     directories=${directories%,}
-    for place in $BESIDE_KAFKA $OWN /kafka/data/raftsman-*; do
+    for place in $BESIDE_KAFKA $OWN /var/lib/kafka/raftsman-* /kafka/data/raftsman-*; do
         case ,$directories, in *,$place,*) continue ;; esac
         if has_data "$place"; then warn "$place has a node's data, which is not used: this node uses $directories"; fi
     done
     if any has_data "$directories"; then comes_from_kafka || warn_of_unused_data; return; fi
-    for place in $KAFKAS $BESIDE_KAFKA $OWN $(under_kafka) $(echo "${KAFKA_LOGS_DIRS-}" | tr , ' '); do
+    for place in $KAFKAS $BESIDE_KAFKA $OWN $(by_node_id) $(echo "${KAFKA_LOGS_DIRS-}" | tr , ' '); do
         if has_data "$place"; then
             fail "$place has a node's data, but this node would start empty in $directories: set log.dirs" \
                 "(KAFKA_LOG_DIRS) to $place, or do not mount it"
@@ -97,19 +97,22 @@ choose_directories() {
     done
 }
 
-# The images of wurstmeister and Debezium have a directory for each broker in /kafka, so brokers may share that volume.
-under_kafka() {
+node_id() {
     local id
     id=$(setting node.id NODE_ID)
     id=${id:-$(setting broker.id BROKER_ID)}
-    echo "/kafka/data/raftsman-${id:-1}"
+    echo "${id:-1}"
 }
+
+# The directories on volumes that brokers may share: Confluent's image keeps no data on /var/lib/kafka itself, and those of
+# wurstmeister and Debezium have a directory for each broker in /kafka.
+by_node_id() { echo "/var/lib/kafka/raftsman-$(node_id) /kafka/data/raftsman-$(node_id)"; }
 
 choose_log_dirs() {
     local new named found='' place
     named=${KAFKA_LOGS_DIRS:-$(setting log.dirs LOG_DIRS)}
     named=${named:-$(setting log.dir LOG_DIR)}
-    for place in $BESIDE_KAFKA $(under_kafka); do
+    for place in $BESIDE_KAFKA $(by_node_id); do
         if has_data "$place"; then export KAFKA_LOG_DIRS="$place" && return; fi
     done
     for place in $KAFKAS; do
@@ -121,7 +124,7 @@ choose_log_dirs() {
         *) if has_data $OWN; then found=${found:+$found and }$OWN; fi ;;
     esac
     if [ -z "$found$named" ]; then
-        for place in /kafka/kafka-logs* "/kafka/data/$(under_kafka | cut -d- -f2-)"; do
+        for place in /kafka/kafka-logs* "/kafka/data/$(node_id)"; do
             if has_data "$place"; then found=${found:+$found and }$place; fi
         done
     fi

@@ -37,11 +37,22 @@ create_topic() {
     IFS=: read -r name partitions replicas policy <<END
 $2
 END
+    policy=$(echo "$policy" | tr + ,)
     $program kafka-topics --bootstrap-server "$1" --create --if-not-exists --topic "$name" ${partitions:+--partitions "$partitions"} \
         ${replicas:+--replication-factor "$replicas"} ${policy:+--config "cleanup.policy=$policy"} 2>&1
 }
 
-# Runs beside the node. A topic may need brokers that start later, so failures are retried for ten minutes.
+# Prints the entries with blanks between them. The comma of the policy compact,delete is no separator, and becomes a plus sign.
+topic_entries() {
+    echo "$KAFKA_CREATE_TOPICS" | tr -d "\"'" |
+        sed -E 's/((:[^:,]*){2}:(compact|delete)), *(compact|delete) *(,|$)/\1+\4\5/g' |
+        tr "${KAFKA_CREATE_TOPICS_SEPARATOR:-,}" ' '
+}
+
+# Whether the output of kafka-topics rejects the entry itself.
+is_permanent() { echo "$1" | grep -qiE 'topic name |invalid (value|non-positive)|must be larger than|collides with|^error: '; }
+
+# Runs beside the node. A topic may need brokers that start later, so other failures are retried for ten minutes.
 create_topics() {
     local address pending failed topic output is_first=true deadline=$(($(date +%s) + 600))
     set -f
@@ -50,7 +61,7 @@ create_topics() {
             "kafka-topics --command-config"
         return
     fi
-    pending=$(echo "$KAFKA_CREATE_TOPICS" | tr -d "\"'" | tr "${KAFKA_CREATE_TOPICS_SEPARATOR:-,}" ' ')
+    pending=$(topic_entries)
     until $program health --server-only --bootstrap-server "$address" >/dev/null 2>&1 || [ "$(date +%s)" -ge $deadline ]; do
         kill -0 $$ 2>/dev/null || return 0
         sleep 0.1
@@ -60,6 +71,8 @@ create_topics() {
         for topic in $pending; do
             if output=$(create_topic "$address" "$topic"); then
                 [ -z "$output" ] || warn "KAFKA_CREATE_TOPICS: $output"
+            elif is_permanent "$output"; then
+                warn "KAFKA_CREATE_TOPICS: skipped $topic: $output"
             else
                 failed="$failed $topic"
                 if $is_first; then warn "KAFKA_CREATE_TOPICS: cannot create $topic yet: $output"; fi

@@ -35,8 +35,16 @@ is_usable() {
     is_on_users_volume "$1" && [ -w "$path" ]
 }
 
-# The data directories of a new node, in order of preference. Volumes at /bitnami and /var/lib/kafka hold the first two.
-candidates() { echo "$BESIDE_KAFKA /bitnami/kafka/data /tmp/kraft-combined-logs /tmp/kafka-logs $OWN $(under_kafka)"; }
+# The data directories of a new node, in order of preference. Only the volumes that 0.2.0 used outrank the image's own path.
+candidates() {
+    local place shared
+    for place in $BESIDE_KAFKA; do
+        mount_of "$place"
+        case $volume/ in "${place%/*}"/*) echo "$place" ;; esac
+    done
+    shared=$(by_node_id)
+    echo "$OWN /bitnami/kafka/raftsman ${shared% *} /bitnami/kafka/data /tmp/kraft-combined-logs /tmp/kafka-logs ${shared#* }"
+}
 
 # Prints the data directory of a new node for which none is configured.
 new_directory() {

@@ -16,6 +16,10 @@ passes 'cub kafka-ready -b localhost:9092 1 120'
 fails 'cub kafka-ready -b localhost:9092 2 1'
 passes 'nc -vz -w1 node 9092'
 passes 'nc localhost 9092 -z'
+passes 'nc -z localhost 9091-9092'
+fails 'nc -z localhost 9090-9091'
+passes 'timeout 60 nc -q 1 localhost 9092 </dev/null'
+fails 'nc -q1 localhost 9091 </dev/null'
 passes 'timeout 60 nc -z localhost 9092'
 passes 'env A=1 sh -c "</dev/tcp/localhost/9092"'
 passes '/entrypoint.sh nc -z localhost 9092'
@@ -33,6 +37,20 @@ fn health_checks_tell_whether_the_node_runs_and_topics_are_created() {
     let printed = assert_started(container.run(ROOT, &variables, &["bash", "-c", CHECKS]), &["finished"]);
     assert!(!printed.contains("wrong: ") && !printed.contains("unknown key"), "{printed}");
     assert!(printed.contains("cannot create large:1:3 yet"), "{printed}");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_policy_with_a_comma_is_one_entry_and_invalid_entries_are_skipped() {
+    let container = Container::new().with_program(raftsman_binary());
+    let script = "/entrypoint.sh server &
+        topics='kafka-topics --bootstrap-server localhost:9092'
+        timeout 120 sh -c \"until $topics --list | grep -x last; do sleep 0.1; done\"
+        echo listed $($topics --list) && $topics --describe --topic both";
+    let variables = ["KAFKA_CREATE_TOPICS=both:1:1:compact,delete,a/b,zero:0,word:x,policy:1:1:x,last"];
+    let printed = assert_started(container.run(ROOT, &variables, &["bash", "-c", script]), &["listed both last"]);
+    assert!(printed.contains("cleanup.policy=compact,delete"), "{printed}");
+    assert_eq!(printed.matches("KAFKA_CREATE_TOPICS: skipped").count(), 4, "{printed}");
 }
 
 #[test]

@@ -28,7 +28,8 @@ fn a_new_node_uses_the_volume_that_the_user_mounted() {
     for (index, (path, variables, directory)) in [
         ("/bitnami", &[][..], "/bitnami/kafka/raftsman"),
         ("/bitnami/kafka/data", &[], "/bitnami/kafka/data"),
-        ("/var/lib/kafka", &[], "/var/lib/kafka/data/raftsman"),
+        ("/var/lib/kafka", &[], "/var/lib/kafka/raftsman-1"),
+        ("/var/lib/kafka/data", &[], "/var/lib/kafka/data/raftsman"),
         ("/tmp/kraft-combined-logs", &[], "/tmp/kraft-combined-logs"),
         ("/tmp/kafka-logs", &[], "/tmp/kafka-logs"),
         ("/kafka", &["KAFKA_BROKER_ID=2"], "/kafka/data/raftsman-2"),
@@ -43,9 +44,22 @@ fn a_new_node_uses_the_volume_that_the_user_mounted() {
         assert!(!printed.contains(WARNING), "{printed}");
         container.unmount(path);
     }
-    container.mount("scripts", "/kafka");
     container.mount("named", OWN);
+    for (index, path) in ["/kafka", "/bitnami", "/var/lib/kafka", "/tmp/kafka-logs"].into_iter().enumerate() {
+        container.mount(&format!("other-{index}"), path);
+    }
     assert_uses(&container, &[], OWN);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn brokers_that_share_a_volume_each_have_a_directory() {
+    let mut container = container();
+    let shared = container.mount("shared", "/var/lib/kafka");
+    for id in [1, 2, 1] {
+        assert_uses(&container, &[&format!("KAFKA_NODE_ID={id}")], &format!("/var/lib/kafka/raftsman-{id}"));
+        fs::write(shared.join(format!("raftsman-{id}/meta.properties")), JOINED).unwrap();
+    }
 }
 
 #[test]
