@@ -146,8 +146,7 @@ pub(crate) const REPLICA_MISSING: &str = "this broker's replicas, or their log d
 pub(crate) const REPLICA_UNCONFIRMED: &str = "no replica is known to be complete, but this broker has records; start the brokers \
     of all replicas; only if some are lost, run kafka-leader-election --election-type unclean, which elects the most \
     complete running replica";
-const RETAINED: &str =
-    "the replicas stay until deletion is resumed; to use them, reassign the partitions to this broker";
+const RETAINED: &str = "the replicas stay until deletion is resumed, and then become *-stray; to use them, reassign the partitions to this broker";
 const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is rejected";
 /// The cause of [`Incident::LeftIsr`] that needs no warning.
 pub(crate) const STOPS: &str = "it is stopping";

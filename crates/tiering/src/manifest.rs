@@ -125,6 +125,12 @@ pub(crate) fn epoch_in(object: &str) -> Option<LeaderEpoch> {
     rest.split_once('-')?.0.parse().ok().map(LeaderEpoch)
 }
 
+/// Whether an object was named by a release before 0.3.0: offset, leader epoch, broker epoch, counter
+/// and perhaps a time. Those releases store no writer marker, so the object may be another cluster's.
+pub(crate) fn lacks_writer_id(object: &str) -> bool {
+    matches!(object.split('-').count(), 4 | 5)
+}
+
 /// The first offset of a piece, or the end offset of a manifest.
 pub(crate) fn offset_in(object: &str) -> Option<Offset> {
     object.split_once('-')?.0.parse().ok()

@@ -89,6 +89,16 @@ impl WriterMarker {
             && self.position.activation != earlier.position.activation
     }
 
+    /// Whether another broker has checked its own predecessor under this marker's activation, and has
+    /// found no copy. The cluster has then stayed in place, and only this broker has moved. In a copy,
+    /// the markers under the new activation are contested, and the original's are older.
+    pub fn is_vouched_for_by(&self, other: &WriterMarker, image: &MetadataImage) -> bool {
+        other.broker != self.broker
+            && !other.is_contested
+            && other.position.activation == self.position.activation
+            && other.origin(image) == WriterOrigin::Registered
+    }
+
     pub fn origin(&self, image: &MetadataImage) -> WriterOrigin {
         let registered = image.broker(self.broker);
         let has_directory = |broker: &Arc<BrokerRegistration>| {
@@ -170,6 +180,16 @@ mod tests {
             [(2, 2, 10, true), (1, 2, 10, false), (2, 1, 10, false), (2, 2, 1, false)]
         {
             assert_eq!(WriterMarker { address, storage, ..other(20, 25, epoch) }.is_copy_of(&other(5, 9, 1)), is_copy);
+        }
+        let (moved, peer) = (
+            WriterMarker { broker: BrokerId(2), ..other(25, 30, 10) },
+            WriterMarker { incarnation, ..other(20, 25, 10) },
+        );
+        assert!(moved.is_vouched_for_by(&peer, &image) && !peer.is_vouched_for_by(&peer, &image));
+        // A peer in a copy, and the original's markers before and after that peer has registered.
+        let of_original = WriterMarker { incarnation, ..other(20, 9, 1) };
+        for peer in [WriterMarker { is_contested: true, ..peer }, of_original, other(12, 19, 10)] {
+            assert!(!moved.is_vouched_for_by(&peer, &image), "{peer:?}");
         }
     }
 }

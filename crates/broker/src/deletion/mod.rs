@@ -78,8 +78,8 @@ async fn exchange_regularly(state: &BrokerState) {
         log_changes(&mut logged, &status.findings());
         if std::mem::replace(&mut was_outdated, status.is_metadata_outdated()) && !was_outdated {
             let replicas = state.replicas.clone();
-            if let Err(error) = tokio::task::spawn_blocking(move || replicas.remove_retained()).await {
-                tracing::error!("the replicas that were moved to other brokers were not removed: {error}");
+            if let Err(error) = tokio::task::spawn_blocking(move || replicas.set_retained_aside()).await {
+                tracing::error!("the replicas that were moved to other brokers were not set aside: {error}");
             }
         }
         tokio::time::sleep(pause).await;

@@ -61,8 +61,10 @@ struct State {
     /// The cluster ID and position of the last image.
     applied: Option<(String, MetadataPosition)>,
     suspensions: Suspensions,
-    /// The majority's time at some instant.
+    /// The last known majority's time at some instant.
     majority: Option<(WallTime, Instant)>,
+    /// Whether no majority agrees any more.
+    is_split: bool,
     skews: Vec<ClockSkew>,
     /// From when on objects may be deleted. `None` until the object storage has been checked.
     deletes_objects_from: Option<Instant>,
@@ -126,7 +128,8 @@ impl DeletionStatus {
         // While a new controller still waits for other nodes, the previous comparison holds.
         if reply.majority_time_ms.is_some() || !reply.skews.is_empty() {
             let mut state = self.state.write();
-            state.majority = reply.majority_time_ms.map(|ms| (WallTime(ms), Instant::now()));
+            state.majority = reply.majority_time_ms.map(|ms| (WallTime(ms), Instant::now())).or(state.majority);
+            state.is_split = reply.majority_time_ms.is_none();
             state.skews = reply.skews;
         }
     }
@@ -188,9 +191,9 @@ impl DeletionStatus {
         let state = self.state.read();
         let clocks = state.skews.iter().map(|ClockSkew { node_id, ahead_ms }| {
             let (seconds, side) = (ahead_ms.unsigned_abs() / 1000, if *ahead_ms > 0 { "ahead of" } else { "behind" });
-            let effect = match state.majority {
-                Some(_) => "the majority's, so this node deletes nothing. Correct its clock",
-                None => "the active controller's, and no majority agrees, so no node deletes. Correct the clocks",
+            let effect = match state.is_split {
+                false => "the majority's, so this node deletes nothing. Correct its clock",
+                true => "the active controller's, and no majority agrees, so no node deletes. Correct the clocks",
             };
             Finding {
                 cause: Cause::Clock,
@@ -209,7 +212,7 @@ impl DeletionStatus {
 }
 
 const REMEDY_OF_NEWER_LOGS: &str =
-    "Repeat the changes of retention, compaction and replica assignments that the metadata has lost";
+    "Repeat the undeletes and the changes of retention, compaction and replica assignments that the metadata has lost";
 const REMEDY_OF_SECOND_WRITER: &str =
     "Make sure that only this cluster uses this remote.storage.url, and check its retention settings";
 
@@ -226,6 +229,7 @@ impl DeletionGuard for DeletionStatus {
         let state = self.state.read();
         state.applied.is_some()
             && state.suspensions.unconfirmed().next().is_none()
+            && !state.is_split
             && state.majority_time().is_some_and(|majority| is_near(majority, SystemTime::now().into()))
     }
 
@@ -305,5 +309,20 @@ mod tests {
             assert_eq!(status.may_delete(), may_delete, "{majority_time_ms:?}");
             assert!(majority_time_ms.is_none_or(|ms| is_near(WallTime(ms), status.trusted_time(now))));
         }
+    }
+
+    #[test]
+    fn the_time_of_the_last_majority_is_used_while_no_majority_agrees() {
+        let (status, own) = (start(&[], 10, 1), WallTime::from(SystemTime::now()));
+        let (majority, skews) = (WallTime(own.0 + DAY_MS), vec![ClockSkew { node_id: 1, ahead_ms: -DAY_MS }]);
+        for majority_time_ms in [Some(majority.0), None] {
+            status.take_reply(Some(CheckDeletionReply {
+                majority_time_ms,
+                skews: skews.clone(),
+                ..Default::default()
+            }));
+            assert!(is_near(status.trusted_time(own), majority) && !status.may_delete());
+        }
+        assert!(status.findings()[0].message.contains("no majority agrees"));
     }
 }

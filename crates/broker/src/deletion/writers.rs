@@ -205,6 +205,7 @@ impl GuardedBucket {
     ) -> Sorted {
         let (mut sorted, suspensions) = (Sorted::default(), self.status.suspensions());
         let ahead_since = std::mem::take(&mut checks.ahead_since);
+        let is_in_place = markers.iter().any(|other| next.is_vouched_for_by(other, image));
         for marker in markers {
             let has_own_id = marker.broker == self.broker.node_id;
             let is_predecessor = checks.predecessors.iter().flatten().any(|id| *id == marker.id);
@@ -214,7 +215,7 @@ impl GuardedBucket {
                 // A writer that still runs stores another marker.
                 _ if suspensions.is_confirmed(marker.id) => sorted.obsolete.push(marker),
                 WriterOrigin::Earlier | WriterOrigin::Unrelated if !has_own_id => {}
-                WriterOrigin::Earlier if !next.is_copy_of(&marker) => sorted.obsolete.push(marker),
+                WriterOrigin::Earlier if is_in_place || !next.is_copy_of(&marker) => sorted.obsolete.push(marker),
                 WriterOrigin::Unrelated if is_predecessor => sorted.obsolete.push(marker),
                 // Restored metadata explains the marker, and one confirmation covers both.
                 _ if suspensions.has(SuspensionCause::NewerLogs) && !marker.is_contested => sorted.has_undecided = true,

@@ -1,6 +1,6 @@
 //! What the leader of `_schemas` does for all brokers: it reads the log, and decides what is written.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_records::{BatchBuilder, Compression};
@@ -113,7 +113,8 @@ impl SchemaService {
         };
         // The append fails in any other epoch, so no other broker has written since the decision.
         let origin = AppendOrigin::Coordinator(log.leader_epoch);
-        let committed = match replicas.append(at, batch_of(&decision.records), Acks::All, origin) {
+        let committed = match replicas.append(at, batch_of(&decision.records, replicas.wall_time()), Acks::All, origin)
+        {
             Ok(appended) => {
                 replicas.committed(at, log.leader_epoch, appended.last_offset, Instant::now() + PATIENCE).await
             }
@@ -137,11 +138,10 @@ impl SchemaService {
     }
 }
 
-fn batch_of(records: &[Record]) -> Bytes {
-    let now = WallTime::from(SystemTime::now()).0;
+fn batch_of(records: &[Record], now: WallTime) -> Bytes {
     let mut batch = BatchBuilder::new(Compression::None);
     for record in records {
-        batch.append(now, Some(&record.key), record.value.as_deref(), &[]);
+        batch.append(now.0, Some(&record.key), record.value.as_deref(), &[]);
     }
     batch.build(0, LeaderEpoch::NONE)
 }

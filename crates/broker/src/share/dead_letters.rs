@@ -15,7 +15,7 @@ use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicC
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Records, Str};
 use raftsman_records::{BatchBuilder, Compression, Record, RecordHeader, split_batches};
-use raftsman_replica::{Clock, FetchError, FetchRead, Isolation};
+use raftsman_replica::{FetchError, FetchRead, Isolation};
 use raftsman_settings::{group, node, topic};
 use raftsman_types::{Backoff, BrokerId, Caller, ErrorCode, LeaderEpoch, Offset};
 
@@ -232,7 +232,7 @@ impl Driver {
             false => (Vec::new(), letters.last),
         };
         let topic = name_of(&topics.peers.image(), self);
-        let now = self.shared.clock.wall().0;
+        let now = self.shared.replicas.wall_time().0;
         let compose = |offset: Offset, original: Option<&Record>| Record {
             timestamp: now,
             ..letter(&topic, self.at.partition, &self.key.group, letters, offset, original)

@@ -256,7 +256,8 @@ async fn first_offset(
         ShareBegin::Latest => Ok(latest),
         ShareBegin::Earliest => offset_at(shared, at, leader_epoch, EARLIEST).await,
         ShareBegin::Ago(ago) => {
-            let since = shared.clock.wall().0.saturating_sub(i64::try_from(ago.as_millis()).unwrap_or(i64::MAX)).max(0);
+            let since =
+                shared.replicas.wall_time().0.saturating_sub(i64::try_from(ago.as_millis()).unwrap_or(i64::MAX)).max(0);
             let found = offset_at(shared, at, leader_epoch, since).await?;
             Ok(if found < 0 { latest } else { found })
         }

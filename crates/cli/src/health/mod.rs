@@ -23,6 +23,7 @@ use raftsman_tools::kafka::{ClientProperties, block_on, connect_within};
 use raftsman_tools::output::say;
 use tokio::time::{Instant, timeout_at};
 
+use deletion::Deletion;
 use quorum::Quorum;
 use report::Report;
 
@@ -42,8 +43,8 @@ pub struct HealthArguments {
     /// other nodes. Does not wait for a starting server. Suitable for a container health check.
     #[arg(long)]
     pub server_only: bool,
-    /// Also fail if missing permissions hide a part of the cluster, or if brokers advertise the
-    /// same loopback address on any listener.
+    /// Also fail if missing permissions or an older release hide a part of the cluster, or if brokers
+    /// advertise the same loopback address on any listener.
     #[arg(long, conflicts_with = "server_only")]
     pub strict: bool,
 }
@@ -157,7 +158,10 @@ async fn check_cluster(
     }
     Ok(Report {
         // A quorum that does not work explains why the state is unknown.
-        deletion: deletion.unwrap_or_else(|unknown| Vec::from_iter(quorum.is_well().then_some(unknown))),
+        deletion: deletion.unwrap_or_else(|unknown| Deletion {
+            problems: Vec::from_iter(quorum.is_well().then_some(unknown)),
+            unsupported: None,
+        }),
         directories,
         leaders,
         links,

@@ -3,6 +3,7 @@ use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
 use raftsman_tools::kafka::describe_unserved;
 use raftsman_types::listed;
 
+use super::deletion::Deletion;
 use super::directories::Directories;
 use super::leaders::Leaders;
 use super::links::Links;
@@ -21,10 +22,9 @@ pub struct Report {
     pub leaders: Leaders,
     pub links: Links,
     pub nodes: Nodes,
-    /// Whether missing permissions and shared loopback addresses fail the check.
+    /// Whether hidden parts of the cluster and shared loopback addresses fail the check.
     pub is_strict: bool,
-    /// The lines about suspended deletion.
-    pub deletion: Vec<String>,
+    pub deletion: Deletion,
     /// Advice that does not fail the check.
     pub warning: Option<String>,
     /// `None` if it was not asked for.
@@ -48,7 +48,7 @@ impl Report {
             links: Links::default(),
             nodes: Nodes::default(),
             is_strict: false,
-            deletion: Vec::new(),
+            deletion: Deletion::default(),
             warning: None,
             quorum: None,
             spare_replicas: None,
@@ -60,17 +60,17 @@ impl Report {
         let Directories { failed, full, .. } = &self.directories;
         let amiss = [&self.leaderless, &self.under_replicated, failed, full, &self.nodes.problems];
         self.has_controller
-            && (!self.is_strict || (self.denied().is_empty() && self.nodes.shared_loopback.is_empty()))
+            && (!self.is_strict || (self.hidden().is_empty() && self.nodes.shared_loopback.is_empty()))
             && amiss.iter().all(|list| list.is_empty())
             && self.fenced.is_empty()
-            && self.deletion.is_empty()
+            && self.deletion.problems.is_empty()
             && self.links.errors.is_empty()
             && self.leaders.unserved.is_empty()
             && self.quorum.as_ref().is_none_or(Quorum::is_well)
     }
 
-    /// A line for each part of the cluster that the user may not describe.
-    fn denied(&self) -> Vec<String> {
+    /// A line for each part of the cluster that the user may not describe, or the server cannot.
+    fn hidden(&self) -> Vec<String> {
         let topics = &self.directories.denied_topics;
         let topics = (!topics.is_empty()).then(|| format!("these topics: {}", listed(topics, 10)));
         let is_denied = matches!(self.quorum, Some(Quorum::Denied(_)));
@@ -79,6 +79,7 @@ impl Report {
             .into_iter()
             .chain(cluster)
             .map(|it| format!("Permission denied: the check needs Describe on {it}"))
+            .chain(self.deletion.unsupported.clone())
             .collect()
     }
 
@@ -118,14 +119,14 @@ impl Report {
             }
         }
         match self.is_strict {
-            true => lines.extend(self.denied().into_iter().chain(self.nodes.shared_loopback.iter().cloned())),
-            false => lines.extend(self.denied().iter().map(|line| format!("Warning: {line}"))),
+            true => lines.extend(self.hidden().into_iter().chain(self.nodes.shared_loopback.iter().cloned())),
+            false => lines.extend(self.hidden().iter().map(|line| format!("Warning: {line}"))),
         }
         lines.extend(describe_unserved(&self.leaders.unserved).map(|named| format!("Not served: {named}")));
         if !self.leaders.unreachable.is_empty() {
             lines.push(format!("Not checked, unreachable from here: {}", self.leaders.unreachable.join(", ")));
         }
-        lines.extend(self.nodes.problems.iter().chain(&self.deletion).chain(&self.warning).cloned());
+        lines.extend(self.nodes.problems.iter().chain(&self.deletion.problems).chain(&self.warning).cloned());
         lines.extend(self.nodes.warnings.iter().cloned());
         lines.extend(self.links.summaries.iter().chain(&self.links.errors).cloned());
         if let Some(quorum) = &self.quorum {
@@ -239,7 +240,9 @@ pub(super) mod tests {
         let healthy = || Report::of(&cluster, &topics(Some(1), &[1, 2]));
         let directories = Directories { denied_topics: vec!["secret".to_owned()], ..Directories::default() };
         let nodes = Nodes { shared_loopback: vec!["share localhost:1".to_owned()], ..Nodes::default() };
+        let deletion = Deletion { unsupported: Some("Deletion unknown".to_owned()), ..Deletion::default() };
         for (report, text, is_warning) in [
+            (Report { deletion, ..healthy() }, "Deletion unknown", true),
             (Report { directories, ..healthy() }, "Describe on these topics: secret", true),
             (Report { quorum: Some(Quorum::Denied(String::new())), ..healthy() }, "Describe on the cluster", true),
             (Report { nodes, ..healthy() }, "share localhost:1", false),

@@ -8,7 +8,7 @@ use raftsman_metadata::{CLOCK_SKEW_MAX_MS, MetadataImage, Suspensions, features}
 use raftsman_rpc::{controller as pb, suspensions_from_pb, suspensions_to_pb};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 
-/// How long the reading of a node's clock is used.
+/// How long the reading of a node's clock is used, unless it outvotes a running node.
 const READING_LIFETIME: Duration = Duration::from_secs(7);
 /// How long a new leader waits for a majority of all nodes. After that, a majority of the running
 /// nodes is enough, so that dead brokers do not suspend retention forever.
@@ -25,6 +25,8 @@ pub(super) struct DeletionMonitor {
     /// Until then, nodes that have not reported count against a majority.
     waits_until: MonotonicTime,
     clocks: Clocks,
+    /// The offset of the last majority's clocks.
+    last_majority: Option<i64>,
     /// `None` until a broker has reported.
     suspensions: Option<Suspensions>,
 }
@@ -61,7 +63,15 @@ fn millis(now: MonotonicTime) -> i64 {
 impl DeletionMonitor {
     pub fn new(node_id: BrokerId, now: MonotonicTime) -> DeletionMonitor {
         let (offsets, waits_until) = (BTreeMap::new(), now + PATIENCE);
-        DeletionMonitor { node_id, offsets, voters: None, waits_until, clocks: Clocks::Unknown, suspensions: None }
+        DeletionMonitor {
+            node_id,
+            offsets,
+            voters: None,
+            waits_until,
+            clocks: Clocks::Unknown,
+            last_majority: None,
+            suspensions: None,
+        }
     }
 
     /// Takes the clocks of the other voters. `own` is this node's clock.
@@ -107,16 +117,23 @@ impl DeletionMonitor {
         image: &MetadataImage,
         readings: impl Iterator<Item = (BrokerId, WallTime)>,
     ) {
-        self.offsets.retain(|_, (_, read_at)| now.since(*read_at) < READING_LIFETIME);
         for (id, time) in readings.chain([(self.node_id, own)]) {
             self.offsets.insert(id, (time.0.saturating_sub(millis(now)), now));
         }
         let Some(voters) = &self.voters else { return };
+        // A wrong clock must not become the majority because the nodes that contradict it have stopped.
+        let is_fresh = |read_at: MonotonicTime| now.since(read_at) < READING_LIFETIME;
+        let agrees = |offset: i64| self.last_majority.is_some_and(|last| last.abs_diff(offset) <= CLOCK_SKEW_MAX_MS);
+        let is_disputed = self.offsets.values().any(|(offset, read_at)| is_fresh(*read_at) && !agrees(*offset));
+        let is_member = |id: &BrokerId| voters.contains(id) || image.broker(*id).is_some();
+        self.offsets.retain(|id, (_, read_at)| is_fresh(*read_at) || (is_disputed && is_member(id)));
         let all = || reporting_brokers(image).chain(voters.iter().chain(self.offsets.keys()).copied());
         let expected = if now < self.waits_until { BTreeSet::from_iter(all()).len() } else { 0 };
         self.clocks = compare(self.offsets.values().map(|(offset, _)| *offset).collect(), expected);
+        let Clocks::Majority(offset) = self.clocks else { return };
+        self.last_majority = Some(offset);
         // Before the replay of the log, the brokers are not known.
-        if matches!(self.clocks, Clocks::Majority(_)) && self.suspensions.is_some() {
+        if self.suspensions.is_some() {
             self.waits_until = now;
         }
     }
@@ -126,10 +143,11 @@ impl DeletionMonitor {
         Some(WallTime(offset.saturating_add(millis(now))))
     }
 
-    /// This node's time, or the majority's if the two are far apart. A wrong time in the metadata
+    /// This node's time, or the last majority's if the two are far apart. A wrong time in the metadata
     /// would make a deleted topic expire early once the clock is corrected.
     pub fn trusted_time(&self, (now, own): (MonotonicTime, WallTime)) -> WallTime {
-        self.majority_time(now).filter(|majority| majority.0.abs_diff(own.0) > CLOCK_SKEW_MAX_MS).unwrap_or(own)
+        let last = self.last_majority.map(|offset| WallTime(offset.saturating_add(millis(now))));
+        last.filter(|majority| majority.0.abs_diff(own.0) > CLOCK_SKEW_MAX_MS).unwrap_or(own)
     }
 
     /// Whether deleted topics and delegation tokens may expire. Only brokers store suspensions, so
@@ -189,5 +207,32 @@ mod tests {
         let suspensions = vec![pb::Suspension { id: 1, message: Some("why".to_owned()), is_second_writer: false }];
         monitor.check(right, &image, &pb::CheckDeletionRequest { suspensions, ..request });
         assert!(!monitor.may_expire(right, &image));
+    }
+
+    #[test]
+    fn an_outvoted_clock_stays_outvoted_while_the_other_nodes_are_stopped() {
+        let (image, request) = (MetadataImage::default(), pb::CheckDeletionRequest::default());
+        let mut monitor = DeletionMonitor::new(BrokerId(1), MonotonicTime::default());
+        // The days by which each clock is ahead, whether node 1 may expire, and the days of its trusted time.
+        let steps = [
+            (30, [Some(0), Some(0)], false, 0),
+            (30, [Some(0), None], false, 0),
+            (30, [None, None], false, 0),
+            (30, [Some(9), None], false, 0),
+            (30, [Some(30), None], true, 30),
+            (0, [Some(30), Some(30)], false, 30),
+            (30, [None, None], true, 30),
+            // The stopped nodes are forgotten by now.
+            (60, [None, None], true, 60),
+        ];
+        for (step, (own, others, may_expire, trusted)) in (1..).zip(steps) {
+            let now = MonotonicTime::from_millis(step * 600_000);
+            let time = |days: i64| WallTime(days * DAY + millis(now));
+            let (clocks, others) = ((now, time(own)), others.map(|days| days.map(time)));
+            monitor.voters_surveyed(clocks, &image, &[BrokerId(2), BrokerId(3)].into_iter().zip(others).collect());
+            assert_eq!(monitor.check(clocks, &image, &request).skews.is_empty(), may_expire, "{step}");
+            let outcome = (monitor.may_expire(clocks, &image), monitor.trusted_time(clocks));
+            assert_eq!(outcome, (may_expire, time(trusted)), "{step}");
+        }
     }
 }

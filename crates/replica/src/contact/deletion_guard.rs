@@ -14,6 +14,6 @@ pub trait DeletionGuard: Debug + Send + Sync + 'static {
     /// Whether some logs are newer than the metadata, and no operator has confirmed that yet.
     fn is_metadata_outdated(&self) -> bool;
 
-    /// `own`, or the majority's time if the two are far apart. For times from which an expiry counts.
+    /// `own`, or the last known majority's time if the two are far apart. For times from which an expiry counts.
     fn trusted_time(&self, own: WallTime) -> WallTime;
 }

@@ -11,12 +11,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::Future;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use raftsman_metadata::MetadataImage;
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition, WallTime};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -72,6 +73,8 @@ pub(crate) struct Replicas {
     pub awaited: AwaitedReplicas,
     pub leaderless: Mutex<LeaderlessLogs>,
     pub stuck_writes: watch::Sender<bool>,
+    /// Whether outdated metadata has retained replicas that are not set aside yet. Changed under `publishing`.
+    pub has_retained: AtomicBool,
     pub clean_shutdown_epoch: BrokerEpoch,
     pub drivers: Box<dyn Drivers>,
 }
@@ -188,6 +191,11 @@ impl ReplicaManager {
             }
         }
         self.inner.stuck_writes.send_if_modified(|stuck| std::mem::replace(stuck, any) != any);
+    }
+
+    /// The time for record timestamps: this node's, or the majority's if the two are far apart.
+    pub fn wall_time(&self) -> WallTime {
+        self.inner.core.wall_time()
     }
 
     /// The broker epoch in which all directories were closed cleanly; [`BrokerEpoch::NONE`] after

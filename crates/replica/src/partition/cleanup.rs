@@ -32,7 +32,7 @@ impl Partition {
         // The two differ while a change is being applied.
         let applied = self.settings.read();
         let is_applied = applied.log == policy.log && applied.tiering == policy.tiering;
-        is_applied.then(|| Cleanup { state, policy, now: self.core.trusted_time() })
+        is_applied.then(|| Cleanup { state, policy, now: self.core.wall_time() })
     }
 }
 

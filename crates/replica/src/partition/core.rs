@@ -79,8 +79,10 @@ impl Core {
         self.clock.monotonic()
     }
 
+    /// This node's time, or the majority's if the two are far apart. Other nodes expire records by it.
     pub fn wall_time(&self) -> WallTime {
-        self.clock.wall()
+        let own = self.clock.wall();
+        self.config.deletion_guard.as_ref().map_or(own, |guard| guard.trusted_time(own))
     }
 
     pub fn image(&self) -> Arc<MetadataImage> {
@@ -97,12 +99,6 @@ impl Core {
 
     pub fn may_delete_objects(&self) -> bool {
         self.config.deletion_guard.as_ref().is_none_or(|guard| guard.may_delete_objects())
-    }
-
-    /// The time for record timestamps and for expiry. A jump of this node's clock alone does not change it.
-    pub fn trusted_time(&self) -> WallTime {
-        let own = self.wall_time();
-        self.config.deletion_guard.as_ref().map_or(own, |guard| guard.trusted_time(own))
     }
 
     pub fn set_image(&self, image: &Arc<CurrentImage>) {

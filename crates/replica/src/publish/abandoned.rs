@@ -23,7 +23,7 @@ impl ReplicaManager {
             return Vec::new();
         };
         let delay_ms = i64::try_from(remote.config.delete_delay.as_millis()).unwrap_or(i64::MAX);
-        let until = core.trusted_time().0.saturating_sub(delay_ms);
+        let until = core.wall_time().0.saturating_sub(delay_ms);
         let due = image.abandoned_folders.iter().filter(|(_, deleted_at)| deleted_at.0 <= until);
         let due: Vec<TopicId> = due.map(|(topic_id, _)| *topic_id).collect();
         let (mut emptied, since) = (Vec::new(), remote.abandoned_since(&image));

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use raftsman_metadata::{MetadataDelta, MetadataImage};
@@ -34,9 +35,12 @@ impl ReplicaManager {
         let moved = replicas.filter(|at| image.partition(*at).is_some_and(|state| !state.has_replica(me)));
         if self.is_metadata_outdated() {
             for replica in moved.filter_map(|at| self.partition(at)) {
+                self.inner.has_retained.store(true, Ordering::Relaxed);
                 replica.resign();
                 replica.incident(Incident::Retained);
             }
+        } else if self.inner.has_retained.load(Ordering::Relaxed) {
+            self.set_aside(moved.collect(), NEWER_THAN_METADATA);
         } else {
             self.delete(moved, "they were moved to other brokers");
         }
@@ -51,18 +55,19 @@ impl ReplicaManager {
         self.deletion_guard().is_some_and(DeletionGuard::is_metadata_outdated)
     }
 
-    /// Removes the replicas that were retained while the metadata was outdated. Those of partitions
-    /// without a leader are renamed and kept. Blocks.
-    pub fn remove_retained(&self) {
-        let (publishing, me) = (self.inner.publishing.lock(), self.inner.core.me());
-        let image = self.inner.core.current_image().filter(|_| !publishing.stopped && !self.is_metadata_outdated());
+    /// Renames the replicas that were retained while the metadata was outdated. Any of them may be the
+    /// only copy, even if its partition has a leader: an unclean election can choose an empty one. Blocks.
+    pub fn set_retained_aside(&self) {
+        let (publishing, core) = (self.inner.publishing.lock(), &self.inner.core);
+        let image = core.current_image().filter(|_| !publishing.stopped && !self.is_metadata_outdated());
         let Some(image) = image else { return };
-        let is_last_copy = |at: &TopicIdPartition| {
-            image.partition(*at).is_some_and(|state| !state.has_replica(me) && state.leader.is_none())
-                || self.may_be_last_copy(*at, &image)
-        };
-        self.set_aside(self.partitions().into_iter().filter(is_last_copy).collect(), NEWER_THAN_METADATA);
-        self.delete_moved(self.partitions().into_iter(), &image);
+        let is_moved = |at: &TopicIdPartition| image.partition(*at).is_some_and(|state| !state.has_replica(core.me()));
+        self.set_aside(self.partitions().into_iter().filter(is_moved).collect(), NEWER_THAN_METADATA);
+        self.inner.damaged.lock().retain(|at, replica| {
+            !is_moved(at)
+                || !replica.directory.set_aside(core, std::slice::from_ref(&replica.path), NEWER_THAN_METADATA)
+        });
+        self.inner.has_retained.store(false, Ordering::Relaxed);
     }
 
     /// Describes evidence in the logs that this image is older than they are. Call it before the

@@ -85,6 +85,7 @@ impl ReplicaManager {
                 awaited: AwaitedReplicas::default(),
                 leaderless: Mutex::default(),
                 stuck_writes: watch::Sender::new(false),
+                has_retained: false.into(),
                 clean_shutdown_epoch: opened.clean_shutdown_epoch,
                 drivers: Box::new(drivers),
             }),

@@ -25,6 +25,7 @@ mod returning;
 mod running_directories;
 mod set_aside;
 mod stale_metadata;
+mod suspended_deletion;
 mod throttled;
 mod tiering;
 mod transactions;

@@ -9,7 +9,7 @@ use raftsman_types::{Offset, WallTime};
 
 use super::{CopyError, Leader, Round};
 use crate::BucketError;
-use crate::manifest::{Manifest, Piece, Retired, epoch_in, manifest_object, offset_in};
+use crate::manifest::{Manifest, Piece, Retired, epoch_in, lacks_writer_id, manifest_object, offset_in};
 use crate::object::load_page;
 use crate::policy::millis;
 
@@ -97,9 +97,11 @@ impl<L: Leader> Round<'_, L> {
             }
             keep(vec![retired.object]);
         }
+        let may_be_only_copy = self.may_be_only_copy(&orphans, &pieces);
+        orphans.retain(|object| !lacks_writer_id(object));
         if !orphans.is_empty() {
             let version = self.leader.metadata_version();
-            if self.may_be_only_copy(&orphans, &pieces) || self.leader.backups().await?.may_need_orphans(version) {
+            if may_be_only_copy || self.leader.backups().await?.may_need_orphans(version) {
                 self.copier.has_orphans_since = Some(self.leader.now());
                 return Ok(());
             }
@@ -124,7 +126,8 @@ impl<L: Leader> Round<'_, L> {
     pub(super) async fn retire_everything(&mut self) -> Result<Manifest, CopyError> {
         let retired = if self.copier.is_damaged {
             let objects = self.removable(self.list_objects().await?);
-            objects.into_iter().map(|object| Retired::new(object, false, self.retirement_time())).collect()
+            let objects = objects.into_iter().filter(|object| !lacks_writer_id(object));
+            objects.map(|object| Retired::new(object, false, self.retirement_time())).collect()
         } else {
             let mut manifest = self.take_manifest().await?;
             manifest.retire_all(self.retirement_time());

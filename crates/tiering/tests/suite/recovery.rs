@@ -3,7 +3,7 @@
 use raftsman_metadata::RemoteLog;
 use raftsman_tiering::{Bucket, Copier, CopyError};
 
-use crate::leader::{DELAY_MS, ListLeader, at_once};
+use crate::leader::{DELAY_MS, ListLeader, at_once, folder};
 
 /// Four records that only the bucket has, and the remote log after the first two.
 fn tiered() -> (ListLeader, Copier, RemoteLog) {
@@ -88,4 +88,13 @@ fn retention_is_reported_and_objects_stay_while_deletion_is_suspended() {
     assert_eq!(leader.keys(".log").len(), 4);
     leader.after(&mut copier, |state| state.keeps_objects = false).unwrap();
     assert_eq!(leader.keys(".log").len(), 1);
+}
+
+#[test]
+fn an_unknown_object_without_a_writer_id_is_kept() {
+    let (leader, _, _) = tiered();
+    let keys = ["3-1-7-1-9.manifest", "3-1-7-1-9-42.manifest"].map(|name| folder().key(name));
+    keys.iter().for_each(|key| at_once(leader.put(key, Vec::new())).unwrap());
+    leader.after(&mut leader.copier(2), |_| ()).unwrap();
+    assert_eq!(keys.map(|key| leader.keys(".manifest").contains(&key)), [true, false]);
 }

@@ -68,7 +68,7 @@ impl Partition {
         let epoch = self.state.lock_for_visit().copying_epoch();
         let (Some(epoch), Some(folder)) = (epoch, self.folder()) else { return *slot = None };
         slot.take_if(|copier| copier.leader_epoch() != epoch);
-        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(folder, epoch, self.core.trusted_time())));
+        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(folder, epoch, self.core.wall_time())));
         let leader = CopyingLeader { partition: Arc::clone(&self), remote, epoch };
         loop {
             let outcome = copier.round(&leader).await;
@@ -172,7 +172,7 @@ impl Leader for CopyingLeader {
     }
 
     fn now(&self) -> WallTime {
-        self.partition.core.trusted_time()
+        self.partition.core.wall_time()
     }
 
     fn unique_name(&self) -> String {

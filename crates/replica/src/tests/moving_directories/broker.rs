@@ -16,8 +16,8 @@ use raftsman_types::{
 use super::super::cluster::{AT, batch, ids, registration};
 use crate::sim::SteppedReplicas;
 use crate::{
-    Acks, AppendOrigin, BoxFuture, Clock, ControllerLink, FetchRead, Isolation, IsrChange, IsrChangeFailure,
-    IsrChangeResult, MoveReplicaError, ReplicaConfig,
+    Acks, AppendOrigin, BoxFuture, Clock, ControllerLink, DeletionGuard, FetchRead, Isolation, IsrChange,
+    IsrChangeFailure, IsrChangeResult, MoveReplicaError, ReplicaConfig,
 };
 
 pub(crate) const PATHS: [&str; 2] = ["/a", "/b"];
@@ -273,6 +273,15 @@ pub(crate) fn create_topic(image: &mut MetadataImage, at: TopicIdPartition, name
 }
 
 pub(crate) fn open(fs: &MemoryFs, clock: &Arc<TestClock>, link: &Arc<Link>) -> SteppedReplicas {
+    open_with(fs, clock, link, None)
+}
+
+pub(crate) fn open_with(
+    fs: &MemoryFs,
+    clock: &Arc<TestClock>,
+    link: &Arc<Link>,
+    deletion_guard: Option<Arc<dyn DeletionGuard>>,
+) -> SteppedReplicas {
     let directory = |(path, id): (&str, DirectoryId)| {
         let files = LogDirectory::open(Arc::new(fs.clone()), path).unwrap();
         if files.read_meta_properties().unwrap().is_none() {
@@ -285,6 +294,7 @@ pub(crate) fn open(fs: &MemoryFs, clock: &Arc<TestClock>, link: &Arc<Link>) -> S
     };
     let directories = PATHS.into_iter().zip([A, B]).map(directory).collect();
     let session_timeout = std::time::Duration::from_secs(360_000);
-    let config = ReplicaConfig { session_timeout, journal_bytes: 256 << 10, ..ReplicaConfig::new(BrokerId(1)) };
+    let config =
+        ReplicaConfig { session_timeout, journal_bytes: 256 << 10, deletion_guard, ..ReplicaConfig::new(BrokerId(1)) };
     SteppedReplicas::open(config, directories, Arc::clone(link) as Arc<_>, Arc::clone(clock) as Arc<_>).unwrap()
 }
