@@ -38,12 +38,19 @@ pub fn run(QuorumCommand::Reform(arguments): &QuorumCommand) -> Result<ExitCode,
     let (config, _) = ServerConfig::load(arguments.properties.as_deref(), &arguments.overrides, process_environment())?;
     let plan = reform_quorum(&config, arguments.dry_run).map_err(Failure::Said)?;
     say!("{}\n", report(config.node_id, &plan).join("\n"));
+    let node_id = config.node_id;
+    match (arguments.dry_run, plan.removed.is_empty()) {
+        (true, true) => say!("Dry run: nothing was changed."),
+        (true, false) => {
+            say!("Dry run: nothing was changed. Without --dry-run, node {node_id} becomes the only voter.")
+        }
+        (false, true) => say!("Next steps:"),
+        (false, false) => say!("The quorum is re-formed: node {node_id} is its only voter. Next steps:"),
+    }
     if arguments.dry_run {
-        say!("Dry run: nothing was changed. Without --dry-run, node {} becomes the only voter.", config.node_id);
         return Ok(ExitCode::SUCCESS);
     }
-    say!("The quorum is re-formed: node {} is its only voter. Next steps:", config.node_id);
-    for (number, step) in (1..).zip(next_steps(&config, &plan)) {
+    for (number, step) in (1..).zip(next_steps(&config)) {
         say!("  {number}. {step}");
     }
     Ok(ExitCode::SUCCESS)
@@ -55,7 +62,10 @@ fn report(node_id: i32, ReformPlan { last, removed, other_cluster, at_risk }: &R
         format!("Cluster: {}", last.image.cluster_id.as_deref().unwrap_or_default()),
         format!("Metadata on node {node_id}: term {}, entry {}", last.term, last.index),
         format!("Topics: {}", last.image.topics.len()),
-        format!("Voters to remove: {}", if removed.is_empty() { "none".to_owned() } else { removed.join(", ") }),
+        match removed.is_empty() {
+            true => format!("Node {node_id} is already the only voter."),
+            false => format!("Voters to remove: {}", removed.join(", ")),
+        },
         "What may be lost:".to_owned(),
         format!(
             "  Metadata changes after entry {}, if the other voters made any without this node: topics, settings, \
@@ -66,15 +76,23 @@ fn report(node_id: i32, ReformPlan { last, removed, other_cluster, at_risk }: &R
     if last.acknowledged_index > last.index {
         lines.push(format!("  The quorum is known to have reached entry {}.", last.acknowledged_index));
     }
+    lines.push(
+        "  Records of any partition that were written after this node stopped or lost contact with the others. This \
+         node cannot tell which partitions have such records."
+            .to_owned(),
+    );
     for (partitions, what) in [
         (&at_risk.behind, "The newest records of partitions whose in-sync replicas were all on the removed nodes"),
         (&at_risk.lost, "All records of partitions whose replicas were all on the removed nodes"),
     ] {
+        if partitions.is_empty() {
+            continue;
+        }
         let mut names = partitions[..partitions.len().min(NAMED_PARTITIONS)].join(", ");
         if partitions.len() > NAMED_PARTITIONS {
             names += &format!(" and {} more", partitions.len() - NAMED_PARTITIONS);
         }
-        lines.push(format!("  {what}: {}", if names.is_empty() { "none" } else { &names }));
+        lines.push(format!("  {what}, as far as this node knows: {names}"));
     }
     lines.extend(other_cluster.iter().map(|it| {
         format!(
@@ -86,8 +104,11 @@ fn report(node_id: i32, ReformPlan { last, removed, other_cluster, at_risk }: &R
     lines
 }
 
-fn next_steps(config: &ServerConfig, plan: &ReformPlan) -> Vec<String> {
+fn next_steps(config: &ServerConfig) -> Vec<String> {
     let mut steps = vec![
+        "If a former voter still has its metadata and runs release 0.2.0, upgrade it or empty its data directories \
+         before it starts again. Otherwise such nodes can form a second quorum."
+            .to_owned(),
         "Start this node.".to_owned(),
         "Start the other controllers with empty data directories and their usual settings. Restart any brokers that \
          kept running."
@@ -96,13 +117,11 @@ fn next_steps(config: &ServerConfig, plan: &ReformPlan) -> Vec<String> {
     if config.voters.is_empty() {
         steps.push("Make them voters with `raftsman kafka-metadata-quorum add-controller`.".to_owned());
     }
-    if !plan.at_risk.behind.is_empty() || !plan.at_risk.lost.is_empty() {
-        steps.push(
-            "Accept the loss of records with `raftsman kafka-leader-election --bootstrap-server HOST:PORT \
-             --election-type unclean --all-topic-partitions`."
-                .to_owned(),
-        );
-    }
+    steps.push(
+        "If partitions stay offline once all brokers are running, accept the loss of records with `raftsman \
+         kafka-leader-election --bootstrap-server HOST:PORT --election-type unclean --all-topic-partitions`."
+            .to_owned(),
+    );
     steps.push(
         "Repeat any changes to retention settings that were lost. If `raftsman health` reports that deletion is \
          suspended, run `raftsman resume-deletion --bootstrap-server HOST:PORT`."

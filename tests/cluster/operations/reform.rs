@@ -61,9 +61,14 @@ fn the_survivor_of_two_lost_disks_continues_as_the_manual_says() {
     copy(&metadata, &before);
     assert_reform(survivor, &["--dry-run"], true, &["Voters to remove: 1, 2", "may be lost", "nothing was changed"]);
     execute(Command::new("diff").arg("-r").arg(metadata).arg(before)).expect("a dry run changes no file");
-    assert_reform(survivor, &[], true, &["Voters to remove: 1, 2", "node 3 is its only voter"]);
+    assert_reform(survivor, &[], true, &["Voters to remove: 1, 2", "node 3 is its only voter", "release 0.2.0"]);
     // An operator repeats a command that was interrupted.
-    assert_reform(survivor, &[], true, &["Voters to remove: none"]);
+    assert_reform(
+        survivor,
+        &[],
+        true,
+        &["already the only voter", "Records of any partition", "--election-type unclean"],
+    );
     cluster.start_nodes();
     finish_recovery(&cluster);
     wait_until_all_vote(&cluster, &probes);

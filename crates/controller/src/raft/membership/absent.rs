@@ -29,6 +29,18 @@ impl Quorum {
         }
     }
 
+    /// Logs an error while former members of this re-formed quorum keep running.
+    pub(super) fn log_former_members(&self, log: &mut WaitLog, elapsed: Duration) {
+        let named: Vec<String> = self.verification.former_members.lock().iter().map(name).collect();
+        if let Some(named) = log.due((!named.is_empty()).then(|| named.join(", ")), elapsed) {
+            tracing::error!(
+                "former voters of this re-formed quorum are running with their old metadata: {named}. Their release \
+                 cannot detect that, so they can form a second quorum, and records written to it will be lost. Stop \
+                 them, empty their data directories or upgrade them, and then restart all brokers, including this node"
+            );
+        }
+    }
+
     /// The configured controllers that should be voters but are not, with their addresses. Empty
     /// unless this controller is both the leader and a voter, because only then its list applies.
     pub fn absent_voters(&self, state: &QuorumState) -> BTreeMap<BrokerId, String> {
@@ -41,6 +53,7 @@ impl Quorum {
         let mut absent = self.address_book.initial_voters().clone();
         absent.retain(|id, _| members(*id).next().is_none());
         absent.extend(self.in_other_clusters.lock().clone());
+        absent.extend(self.verification.former_members.lock().iter().map(|it| (it.node.node_id, it.address.clone())));
         absent.extend(self.address_book.listed());
         absent.retain(|id, _| !is_voter(*id));
         absent

@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::features::check_joiner;
 use super::node_ids::{listed_by_all, stale_voters, unlisted};
+use super::voter_sets::{awaits_promotion, change_for_learner};
 use crate::raft::network::peers::{Dial, dial};
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::ASK_TIMEOUT;
@@ -202,7 +203,7 @@ impl Quorum {
             self.contacts.compare_logs(&now);
             // The lock is taken while a request changes the voters.
             if let Ok(_guard) = self.changing_voters.try_lock() {
-                if let Some(change) = self.due_change(&now, &self.listed_voters(&now).await) {
+                if let Some(change) = self.due_change(&now, &self.listed_voters(&now).await).await {
                     self.change(change, false).await;
                 } else if compared.is_none_or(|at| at.elapsed() >= COMPARE_EVERY) {
                     self.remove_wrong_voters(now.membership_config.membership()).await;
@@ -253,26 +254,32 @@ impl Quorum {
         }
     }
 
-    fn due_change(&self, metrics: &Metrics, listed: &BTreeSet<BrokerId>) -> Option<ChangeMembers<RaftId, QuorumNode>> {
+    async fn due_change(
+        &self,
+        metrics: &Metrics,
+        listed: &BTreeSet<BrokerId>,
+    ) -> Option<ChangeMembers<RaftId, QuorumNode>> {
         let membership = metrics.membership_config.membership();
         let configurations = membership.get_joint_config();
         let voters = configurations.last()?.clone();
         if configurations.len() > 1 {
             return Some(ChangeMembers::ReplaceAllVoters(voters));
         }
-        let node_of = |id: &RaftId| membership.get_node(id).map(|node| node.node_id);
-        let learners: BTreeSet<RaftId> = membership.learner_ids().collect();
-        for learner in &learners {
-            let node_id = node_of(learner)?;
-            let same_node: BTreeSet<RaftId> = voters.iter().filter(|v| node_of(v) == Some(node_id)).copied().collect();
-            let should_vote = listed.contains(&node_id) || !same_node.is_empty();
-            if should_vote && self.has_caught_up(*learner, metrics) {
-                let mut next: BTreeSet<RaftId> = voters.difference(&same_node).copied().collect();
-                next.insert(*learner);
-                return Some(ChangeMembers::ReplaceAllVoters(next));
-            }
+        let node_of = |id: RaftId| membership.get_node(&id);
+        let awaits = |id: &RaftId| {
+            node_of(*id).is_some_and(|it| awaits_promotion(membership, (*id, it.node_id), listed.contains(&it.node_id)))
+        };
+        let learners: Vec<RaftId> = membership.learner_ids().filter(awaits).collect();
+        if learners.is_empty() {
+            return None;
         }
-        None
+        let others = voters.iter().chain(&learners).filter(|id| **id != metrics.id);
+        let addresses = self.all_addresses_of(others.filter_map(|id| node_of(*id)));
+        let alive = self.describe(addresses).await.iter().map(|answer| answer.raft_id).chain([metrics.id]).collect();
+        // Another change may have been made in the meantime.
+        let now = self.metrics().borrow().clone();
+        let change = |id| change_for_learner(membership, id, self.has_caught_up(id, &now), &alive);
+        learners.into_iter().find_map(change).filter(|_| now.membership_config == metrics.membership_config)
     }
 
     pub(super) fn has_caught_up(&self, id: RaftId, metrics: &Metrics) -> bool {

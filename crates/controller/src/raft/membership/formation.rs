@@ -338,7 +338,7 @@ impl Quorum {
     ) -> Result<(), String> {
         // There is no leader during an election. The loop will ask again.
         let address = match &member.leader {
-            Some((_, leader)) => self.address_book.address_of(leader),
+            Some((id, leader)) => self.locate(*id, leader).await,
             None => member.address.clone(),
         };
         let Ok(mut client) = self.peers.client(&address) else { return Ok(()) };

@@ -12,7 +12,7 @@ use super::wait_reason::ids;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::Description;
 use crate::raft::quorum::participation::Participation;
-use crate::raft::types::{QuorumNode, RaftId, format_address};
+use crate::raft::types::{Membership, QuorumNode, RaftId, format_address};
 
 /// How long there has to be no leader before it is logged. An election takes less.
 const LOG_AFTER: Duration = Duration::from_secs(3);
@@ -27,12 +27,8 @@ impl Quorum {
         let mut has_compared = false;
         let mut votes = false;
         loop {
-            let (is_changing, voters) = {
-                let membership = metrics.borrow_and_update().membership_config.membership().clone();
-                let node = |id| membership.get_node(&id).map(|node| (id, node.clone()));
-                let voters = membership.voter_ids().filter_map(node).collect::<BTreeMap<RaftId, QuorumNode>>();
-                (membership.get_joint_config().len() > 1, voters)
-            };
+            let membership = metrics.borrow_and_update().membership_config.membership().clone();
+            let (is_changing, voters) = (membership.get_joint_config().len() > 1, voters_of(&membership));
             // Until a change is complete, the majority of the earlier voters still counts.
             let is_voting = voters.contains_key(&self.identity.raft_id()) && self.why_not_voting().is_none();
             if !is_changing && std::mem::replace(&mut votes, is_voting) != votes {
@@ -61,7 +57,7 @@ impl Quorum {
                 // `verify` reports a store that cannot be read.
                 let found = self.describe_and_compare(addresses).await.unwrap_or_default();
                 let own = (self.identity.raft_id(), self.participation());
-                let reason = sentence(own, &voters, &found, &self.address_book.reform_command());
+                let reason = sentence(own, &membership, &found, &self.address_book.reform_command());
                 if let Some(reason) = wait_log.due(reason, started.elapsed()) {
                     tracing::warn!("{reason}");
                 }
@@ -89,10 +85,14 @@ impl Quorum {
     }
 }
 
+fn voters_of(membership: &Membership) -> BTreeMap<RaftId, QuorumNode> {
+    membership.voter_ids().filter_map(|id| Some((id, membership.get_node(&id)?.clone()))).collect()
+}
+
 /// The missing voters of a cluster without a leader.
 fn sentence(
     (own, participation): (RaftId, Participation),
-    voters: &BTreeMap<RaftId, QuorumNode>,
+    membership: &Membership,
     found: &[Description],
     reform_command: &str,
 ) -> Option<String> {
@@ -103,8 +103,8 @@ fn sentence(
                       that was not replaced";
         return Some(reason.to_owned());
     }
-    let mut missing = Vec::new();
-    for (id, node) in voters {
+    let (voters, mut missing) = (voters_of(membership), BTreeMap::new());
+    for (id, node) in &voters {
         let member = found.iter().find(|described| described.raft_id == *id);
         let trouble = match (member, found.iter().find(|described| described.node.node_id == node.node_id)) {
             _ if *id == own && participation == (Participation::Outdated { newest: None }) => OUTDATED,
@@ -115,41 +115,33 @@ fn sentence(
             (None, Some(_)) => "has lost its metadata log",
             (None, None) => "does not respond",
         };
-        missing.push(format!("node {} at {} {trouble}", node.node_id, format_address(&node.host, node.port)));
+        missing.insert(*id, format!("node {} at {} {trouble}", node.node_id, format_address(&node.host, node.port)));
     }
-    let present = voters.len() - missing.len();
-    if present > voters.len() / 2 {
-        // Enough voters are there, so an election is under way.
-        return None;
-    }
+    // If each set of voters has a majority, an election is under way.
+    let counts = membership.get_joint_config().iter();
+    let mut counts = counts.map(|set| (set.iter().filter(|id| !missing.contains_key(id)).count(), set.len()));
+    let (present, of) = counts.find(|(present, of)| 2 * present <= *of)?;
     Some(format!(
         "there is no active controller: {} of {} voters are not a majority; {}. Start the missing voters with their \
          metadata logs. Until then the metadata cannot change, and no partition leader can be elected. If those logs \
          are lost and have no backup, stop the controllers and re-form the quorum on the one with the newest log; on \
          this node, that is {reform_command}",
         present,
-        voters.len(),
-        missing.join(", ")
+        of,
+        missing.into_values().collect::<Vec<_>>().join(", ")
     ))
 }
 
 #[cfg(test)]
 mod tests {
-    use raftsman_types::{BrokerId, DirectoryId};
-
     use super::*;
+    use crate::raft::membership::voter_sets::tests::{membership, node};
     use crate::raft::quorum::history::LogReport;
 
     #[test]
     fn missing_voters_are_told_apart_from_empty_ones() {
-        let node = |id: i32| QuorumNode {
-            node_id: BrokerId(id),
-            directory_id: DirectoryId::ZERO,
-            host: format!("host{id}"),
-            port: 9093,
-        };
-        let voters: BTreeMap<RaftId, QuorumNode> = (1..=3).map(|id| (id as RaftId, node(id))).collect();
-        let described = |id: i32, raft_id| Description {
+        let voters = membership(&[&[1, 2, 3]], &[]);
+        let described = |id, raft_id| Description {
             address: String::new(),
             raft_id,
             node: node(id),
@@ -166,6 +158,10 @@ mod tests {
         assert!(text.contains("1 of 3") && text.contains("node 2 at host2:9093 has lost its metadata log"), "{text}");
         assert!(text.contains("node 3 at host3:9093 does not respond") && !text.contains('\n'), "{text}");
         assert_eq!(says(&[described(2, 2)]), None, "two of three elect");
+        let joint = membership(&[&[1, 2, 3], &[1, 2, 13]], &[]);
+        let says_joint = |found: &[Description]| sentence((1, Participation::Full), &joint, found, "reform");
+        assert_eq!(says_joint(&[described(2, 2)]), None, "a majority of both sets");
+        assert!(says_joint(&[described(3, 13)]).unwrap().contains("1 of 3 voters"));
         let outdated = Description { log: LogReport { abstains: true, ..LogReport::default() }, ..described(2, 2) };
         assert!(says(&[outdated]).unwrap().contains("node 2 at host2:9093 has an outdated metadata log"));
     }

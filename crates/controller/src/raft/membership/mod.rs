@@ -1,7 +1,8 @@
 //! Which controllers belong to the quorum.
 //!
 //! `formation` finds or forms the cluster, with the pure rules of `majority` and `node_ids`. On the
-//! leader, `changes` keeps the members as configured and `voters` changes them by request.
+//! leader, `changes` keeps the members as configured, by the rules of `voter_sets`, and `voters`
+//! changes them by request.
 //! `features` asks the members what they support. `wait_reason` and `leaderless` tell the operator
 //! why there is no cluster or no leader, and `absent` finds configured controllers that are not in it.
 //! `rejoin` brings back a member that the quorum has dropped, and `reform` replaces a lost quorum.
@@ -18,5 +19,6 @@ mod majority;
 mod node_ids;
 pub(super) mod reform;
 mod rejoin;
+pub(super) mod voter_sets;
 mod voters;
 mod wait_reason;

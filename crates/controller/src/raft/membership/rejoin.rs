@@ -21,9 +21,11 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 impl Quorum {
     pub async fn keep_verifying(self: Arc<Quorum>) {
         let (mut log, started) = (WaitLog::repeating(Duration::ZERO, LOG_INTERVAL), Instant::now());
+        let mut former_log = WaitLog::repeating(Duration::ZERO, LOG_INTERVAL);
         loop {
             let answers = self.verify().await;
             self.detect_other_clusters(&answers, &mut log, started.elapsed());
+            self.log_former_members(&mut former_log, started.elapsed());
             sleep(MIN_PAUSE).await;
             let pause = match self.participation() {
                 Participation::Full if self.has_leader() => INTERVAL,

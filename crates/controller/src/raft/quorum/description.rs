@@ -94,6 +94,14 @@ impl Quorum {
         self.describe(addresses).await
     }
 
+    /// The address at which a member responds, or else its most likely one.
+    pub(in crate::raft) async fn locate(&self, id: RaftId, node: &QuorumNode) -> String {
+        let addresses = self.all_addresses_of([node]);
+        let answers = if addresses.len() > 1 { self.describe(addresses).await } else { Vec::new() };
+        let found = answers.into_iter().find(|answer| answer.raft_id == id);
+        found.map_or_else(|| self.address_book.address_of(node), |answer| answer.address)
+    }
+
     pub(in crate::raft) async fn describe_seeds(&self) -> Vec<Description> {
         self.describe(self.address_book.seeds()).await
     }

@@ -6,10 +6,12 @@
 //! after all its nodes were restored from snapshots.
 
 use raftsman_rpc::raft::Comparison;
+use raftsman_types::BrokerId;
 
 use super::description::Description;
 use super::history::LogReport;
-use crate::raft::types::{LogId, RaftId};
+use crate::raft::membership::voter_sets::is_majority;
+use crate::raft::types::{LogId, Membership, RaftId};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::raft) enum Participation {
@@ -50,10 +52,12 @@ pub(super) enum Conflict<'a> {
 /// What a controller knows about itself.
 pub(super) struct Own<'a> {
     pub raft_id: RaftId,
+    pub node_id: BrokerId,
     pub cluster_id: Option<&'a str>,
     /// The address that it advertises.
     pub address: &'a str,
     pub log: LogReport,
+    pub membership: Membership,
     /// Whether it leads, or has just heard from a leader.
     pub has_leader: bool,
     /// Whether the voters that do not respond have had time to start.
@@ -87,7 +91,7 @@ impl Own<'_> {
             peers.into_iter().partition(|peer| peer.log.comparison == Comparison::Diverged);
         // Between two leaders, the one with more voters prevails.
         let prevails = |other: &&&Description| {
-            self.is_majority(&diverged, 0)
+            is_majority(&self.membership, |id| diverged.iter().any(|it| it.raft_id == id))
                 || (other.log.leads && other.log.voters.len() >= self.log.voters.len() + usize::from(self.has_leader))
         };
         diverged.iter().find(prevails).map_or(Ok(peers), |other| Err(Conflict::Diverged(other)))
@@ -111,8 +115,8 @@ impl Own<'_> {
             return Participation::Replaced;
         }
         if is_outdated {
-            let responds = |id: &RaftId| peers.iter().any(|peer| peer.raft_id == *id && peer.log.is_known());
-            let all_respond = newest.voters.iter().all(|id| *id == self.raft_id || responds(id));
+            let known: Vec<_> = peers.iter().copied().filter(|peer| peer.log.is_known()).collect();
+            let all_respond = self.all_respond(newest, &known);
             return Participation::Outdated { newest: newest.last_log_id.filter(|_| all_respond) };
         }
         // An election would only depose a leader that is about to contact this controller.
@@ -121,9 +125,8 @@ impl Own<'_> {
             false => peer.leader.as_ref().is_some_and(|(id, _)| *id == peer.raft_id),
         };
         // A voter that is about to start may be the only one that knows of a rollback.
-        let all_respond =
-            self.log.voters.iter().all(|id| *id == self.raft_id || peers.iter().any(|it| it.raft_id == *id));
-        let may_elect = self.is_majority(peers, 1) && (all_respond || self.has_waited) && !peers.iter().any(leads);
+        let all_respond = self.all_respond(&self.log, peers);
+        let may_elect = self.has_majority(peers) && (all_respond || self.has_waited) && !peers.iter().any(leads);
         let is_voter = self.log.voters.contains(&self.raft_id);
         match self.participation == Participation::Unverified && is_voter && !self.has_leader && !may_elect {
             true => Participation::Unverified,
@@ -131,9 +134,30 @@ impl Own<'_> {
         }
     }
 
-    /// Whether the voters among these controllers, and `more` voters, are a majority.
-    pub fn is_majority(&self, controllers: &[&Description], more: usize) -> bool {
-        let voters = self.log.voters.iter().filter(|id| controllers.iter().any(|it| it.raft_id == **id));
-        2 * (voters.count() + more) > self.log.voters.len()
+    /// Whether this controller and its peers can elect a leader.
+    pub fn has_majority(&self, peers: &[&Description]) -> bool {
+        is_majority(&self.membership, |id| id == self.raft_id || peers.iter().any(|it| it.raft_id == id))
+    }
+
+    /// Whether the node of each voter in `log` responds. It may do so under a new id that `log` has as
+    /// a member: the leader that added that id had all committed entries of the old one.
+    fn all_respond(&self, log: &LogReport, peers: &[&Description]) -> bool {
+        let running = peers.iter().map(|it| (it.raft_id, it.node.node_id)).chain([(self.raft_id, self.node_id)]);
+        log.voters.iter().all(|voter| {
+            let node_id = self.membership.get_node(voter).map(|node| node.node_id);
+            running.clone().any(|(id, node)| id == *voter || (Some(node) == node_id && log.has_member(id)))
+        })
+    }
+
+    /// The former members of this re-formed quorum that run release 0.2.0, and so do not stop.
+    pub fn former_members<'a>(&self, answers: &'a [Description]) -> Vec<&'a Description> {
+        let is_former = |other: &&Description| {
+            let mut ids = other.leader.iter().map(|(id, _)| *id).chain([other.raft_id]);
+            other.is_member()
+                && other.cluster_id.as_deref() == self.cluster_id
+                && !other.log.is_known()
+                && !ids.any(|id| self.log.has_member(id))
+        };
+        answers.iter().filter(|_| self.log.reformed_at_ms > 0 && self.has_leader).filter(is_former).collect()
     }
 }

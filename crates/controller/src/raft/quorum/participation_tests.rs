@@ -5,7 +5,8 @@ use super::description::Description;
 use super::history::LogReport;
 use super::participation::Participation::{Full, Outdated, Replaced, Unverified};
 use super::participation::{Conflict, Own, Participation};
-use crate::raft::types::{LogId, QuorumNode, RaftId};
+use crate::raft::membership::voter_sets::tests::{membership, node};
+use crate::raft::types::{LogId, RaftId};
 
 fn entry(index: u64) -> LogId {
     LogId::new(CommittedLeaderId::new(1, 1), index)
@@ -19,6 +20,8 @@ fn log(process_id: u64, end: u64) -> LogReport {
 fn own() -> Own<'static> {
     Own {
         raft_id: 1,
+        node_id: node(1).node_id,
+        membership: membership(&[&[1, 2, 3]], &[]),
         cluster_id: Some("c"),
         address: "host1",
         log: log(1, 10),
@@ -34,7 +37,7 @@ fn peer(raft_id: RaftId, end: u64, change: impl FnOnce(&mut LogReport)) -> Descr
     Description {
         address: format!("host{raft_id}"),
         raft_id,
-        node: QuorumNode::default(),
+        node: node(raft_id),
         pristine: false,
         lost_log: false,
         cluster_id: Some("c".to_owned()),
@@ -96,9 +99,38 @@ fn a_majority_waits_briefly_for_the_other_voters() {
 }
 
 #[test]
+fn a_joint_membership_does_not_wait_for_a_replaced_id() {
+    let joint = |log: &mut LogReport| log.voters = [1, 2, 3, 13].into();
+    let mut own = Own { membership: membership(&[&[1, 2, 3], &[1, 2, 13]], &[]), ..own() };
+    joint(&mut own.log);
+    assert_eq!(decide(&own, &[peer(2, 10, joint)]), Ok(Full));
+    assert_eq!(decide(&own, &[peer(13, 10, joint)]), Ok(Unverified));
+    let mut newest = witness(2, 20, 11);
+    assert_eq!(decide(&own, &[newest.clone(), peer(13, 5, joint)]), Ok(Outdated { newest: None }), "not admitted");
+    joint(&mut newest.log);
+    assert_eq!(decide(&own, &[newest.clone()]), Ok(Outdated { newest: None }));
+    assert_eq!(decide(&own, &[newest, peer(13, 5, joint)]), Ok(Outdated { newest: Some(entry(20)) }));
+}
+
+#[test]
+fn former_members_that_cannot_stop_themselves_are_found() {
+    let released = |id, leader| Description {
+        leader: Some((leader, node(leader))),
+        ..peer(id, 0, |log| *log = LogReport::default())
+    };
+    let foreign = Description { cluster_id: Some("other".to_owned()), ..released(4, 4) };
+    let answers = [released(2, 3), released(13, 1), peer(3, 10, |_| ()), foreign];
+    for (reformed_at_ms, expected) in [(9, &[2][..]), (0, &[])] {
+        let log = LogReport { reformed_at_ms, voters: [1].into(), ..log(1, 10) };
+        let former = Own { has_leader: true, log, ..own() }.former_members(&answers);
+        assert_eq!(former.iter().map(|it| it.raft_id).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
 fn an_established_controller_outlasts_clones_and_former_members() {
     let log = LogReport { reformed_at_ms: 9, voters: [1].into(), ..log(1, 10) };
-    let own = Own { participation: Full, has_leader: true, log, ..own() };
+    let own = Own { participation: Full, has_leader: true, log, membership: membership(&[&[1]], &[]), ..own() };
     let clone = Description { address: "elsewhere".to_owned(), ..peer(1, 10, |log| log.process_id = 7) };
     assert_eq!(decide(&own, &[clone, diverged(2, true), diverged(3, false)]), Ok(Full));
 }

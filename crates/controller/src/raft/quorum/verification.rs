@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
@@ -18,6 +19,7 @@ use super::Quorum;
 use super::description::Description;
 use super::history::{LogReport, contradict};
 use super::participation::{Conflict, Own, Participation};
+use crate::raft::membership::voter_sets::awaits_promotion;
 use crate::raft::types::pace::real;
 use crate::raft::types::{LogId, QuorumNode, RaftId, Vote, format_address, vote_after};
 
@@ -33,6 +35,10 @@ pub(in crate::raft) struct Verification {
     leader_heard: parking_lot::Mutex<Option<Instant>>,
     /// When a majority first responded.
     majority_since: OnceLock<Instant>,
+    /// Whether the leader's `controller.quorum.voters` lacks this node, so that it will not promote it.
+    is_unlisted: AtomicBool,
+    /// Running former members of this re-formed quorum.
+    pub former_members: parking_lot::Mutex<Vec<Description>>,
     /// Notified when another controller has committed entries that this one lacks.
     pub is_due: Notify,
     /// A controller that knows a leader, while no leader contacts this one.
@@ -46,6 +52,8 @@ impl Verification {
             participation: watch::Sender::new(is_new.then_some(Participation::Full)),
             leader_heard: parking_lot::Mutex::default(),
             majority_since: OnceLock::new(),
+            is_unlisted: AtomicBool::new(false),
+            former_members: parking_lot::Mutex::default(),
             is_due: Notify::new(),
             leader_known_to: watch::Sender::new(None),
         }
@@ -74,14 +82,15 @@ impl Quorum {
     /// has caught up.
     pub fn why_not_voting(&self) -> Option<&'static str> {
         let stored = self.metrics().borrow().membership_config.clone();
-        let (membership, own_id) = (stored.membership(), self.identity.raft_id());
-        let is_predecessor =
-            |id| id != own_id && membership.get_node(&id).is_some_and(|node| node.node_id == self.node_id());
+        let is_listed = self.address_book.listed().contains_key(&self.node_id())
+            && self.metrics().borrow().current_leader != Some(self.identity.raft_id())
+            && !self.verification.is_unlisted.load(Ordering::Relaxed);
+        let is_observer = awaits_promotion(stored.membership(), (self.identity.raft_id(), self.node_id()), is_listed);
         match self.participation() {
             Participation::Outdated { .. } => Some("its metadata log is outdated"),
             Participation::Replaced => Some("the quorum has replaced it, and it has not rejoined yet"),
             _ if !self.is_caught_up() => Some("it has not caught up with an active controller"),
-            _ if membership.voter_ids().any(is_predecessor) => Some("it is an observer until the quorum promotes it"),
+            _ if is_observer => Some("it is an observer until the quorum promotes it"),
             Participation::Unverified | Participation::Full => None,
         }
     }
@@ -186,8 +195,11 @@ impl Quorum {
     async fn try_verify(&self) -> io::Result<Vec<Description>> {
         let answers = self.describe_and_compare(self.addresses_to_verify()).await?;
         let (binding, node) = (self.identity.binding(), self.address_book.own());
+        let membership = self.metrics().borrow().membership_config.membership().clone();
         let own = Own {
             raft_id: self.identity.raft_id(),
+            node_id: node.node_id,
+            membership,
             cluster_id: binding.as_ref().map(|binding| &*binding.cluster_id),
             address: &format_address(&node.host, node.port),
             log: LogReport::from(&self.log_report(None)?),
@@ -202,13 +214,16 @@ impl Quorum {
                 return Ok(Vec::new());
             }
         };
-        if own.is_majority(&peers, 1) {
+        *self.verification.former_members.lock() = own.former_members(&answers).into_iter().cloned().collect();
+        if let Some(leader) = peers.iter().find(|it| it.leader.as_ref().is_some_and(|(id, _)| *id == it.raft_id)) {
+            self.verification.is_unlisted.store(!leader.listed.contains(&own.node_id), Ordering::Relaxed);
+        }
+        if own.has_majority(&peers) {
             self.verification.majority_since.get_or_init(Instant::now);
         }
         self.acknowledgements.note(own.raft_id, own.acknowledged(&peers));
-        let stored = self.metrics().borrow().membership_config.clone();
         for peer in peers.iter().filter(|_| !own.has_leader) {
-            self.address_book.note_reported(stored.membership().get_node(&peer.raft_id), &peer.node);
+            self.address_book.note_reported(own.membership.get_node(&peer.raft_id), &peer.node);
         }
         let could_campaign = self.may_campaign();
         self.set_participation(own.decide(&peers));
@@ -288,8 +303,8 @@ impl Quorum {
             return Ok(());
         }
         let (stored, candidate) = (self.metrics().borrow().membership_config.clone(), request.vote.leader_id.node_id);
-        let address = stored.membership().get_node(&candidate).map(|node| self.address_book.address_of(node));
-        let answers = self.describe_and_compare(address.into_iter().collect()).await.map_err(|e| e.to_string())?;
+        let addresses = self.all_addresses_of(stored.membership().get_node(&candidate));
+        let answers = self.describe_and_compare(addresses).await.map_err(|e| e.to_string())?;
         match answers.iter().any(|it| it.raft_id == candidate && it.log.comparison != Comparison::Compatible) {
             true => Err("the candidate lacks committed entries".to_owned()),
             false => Ok(()),

@@ -188,6 +188,26 @@ async fn a_voter_moves_with_its_own_list_changed_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_voter_moves_while_its_list_has_an_old_address_of_the_leader() {
+    let mut quorum = Quorum::patient(3).all_started().await;
+    let active = quorum.until_whole().await;
+    let moved = (active + 1) % 3;
+    quorum.nodes[moved].stop();
+    let old_address = (quorum.nodes[moved].host.clone(), quorum.nodes[moved].port);
+    quorum.nodes[moved].move_to_another_address();
+    let mut config = quorum.config(moved);
+    (config.voters[active].host, config.voters[active].port) = old_address;
+    quorum.nodes[moved].try_start(config).unwrap();
+    let metrics = quorum.nodes[moved].handle.as_ref().unwrap().metrics();
+    let votes = async {
+        while metrics.why_not_voting().is_some() {
+            tokio::time::sleep(LIMIT / 1000).await;
+        }
+    };
+    tokio::time::timeout(LIMIT, votes).await.expect("the moved controller rejoins and catches up");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_second_process_under_a_living_nodes_id_is_refused() {
     let quorum = Quorum::patient(1).all_started().await;
     let mut double = Node::new(1);
