@@ -233,11 +233,14 @@ impl Quorum {
                 member: Some(member_to_pb(own_id, self.address_book.own())),
                 wants_vote: true,
             };
-            if let Ok(Err(status)) = timeout(JOIN_TIMEOUT, client.join(request)).await
-                && status.message() != last_refusal
-            {
-                tracing::warn!("this controller cannot become a voter yet: {}", status.message());
-                last_refusal = status.message().to_owned();
+            match timeout(JOIN_TIMEOUT, client.join(request)).await {
+                // An operator may remove the vote before the next check would see it.
+                Ok(Ok(reply)) if reply.get_ref().joined => return,
+                Ok(Err(status)) if status.message() != last_refusal => {
+                    tracing::warn!("this controller cannot become a voter yet: {}", status.message());
+                    last_refusal = status.message().to_owned();
+                }
+                _ => {}
             }
         }
     }
