@@ -57,6 +57,8 @@ enum Repeat {
     Harmless,
     /// It might be carried out twice.
     Never,
+    /// Like `Never`, for a client's request: the broker cannot find out its outcome either.
+    Forwarded,
 }
 
 /// The result of a forwarded request.
@@ -280,7 +282,7 @@ impl ControllerClient {
             released.unwrap_or_else(|| administer_request::Operation::CreateTopics(CreateTopics::default()));
         let released = AdministerRequest { sender: sender.clone(), timeout_ms, operation: Some(operation) };
         let request = ForwardRequest { sender, timeout_ms, ..request };
-        self.call(timeout, Repeat::Never, move |mut rpc| {
+        self.call(timeout, Repeat::Forwarded, move |mut rpc| {
             let (request, released) = (request.clone(), released.clone());
             async move {
                 match rpc.forward(request).await {
@@ -332,27 +334,36 @@ where
     let mut search = controllers.search();
     let mut last = None;
     let mut sent_without_answer = false;
+    let purpose = if repeat == Repeat::Forwarded { Purpose::Forwarding } else { Purpose::Requests };
     while let Some(address) = controllers.next_address(&mut search, deadline).await {
-        let error = match controllers.connect(Purpose::Requests, &address).await {
+        let error = match controllers.connect(purpose, &address).await {
             Err(error) => error,
             Ok(channel) => {
                 let rpc = Rpc::new(channel).max_decoding_message_size(max_reply_bytes());
                 // A request that must not be repeated gets all the remaining time.
                 let until =
-                    if repeat == Repeat::Never { deadline } else { deadline.min(Instant::now() + ATTEMPT_TIMEOUT) };
-                match tokio::time::timeout_at(until, attempt(rpc)).await {
-                    Ok(Ok(reply)) => {
-                        controllers.answered(&address);
-                        return Ok(reply.into_inner());
+                    if repeat == Repeat::Harmless { deadline.min(Instant::now() + ATTEMPT_TIMEOUT) } else { deadline };
+                tokio::select! {
+                    biased;
+                    outcome = tokio::time::timeout_at(until, attempt(rpc)) => match outcome {
+                        Ok(Ok(reply)) => {
+                            controllers.answered(&address);
+                            return Ok(reply.into_inner());
+                        }
+                        Ok(Err(status)) => classify(&address, &status),
+                        Err(_) => AttemptError::Unknown(format!("{address}: the request timed out")),
+                    },
+                    () = controllers.replaced(&address), if purpose == Purpose::Forwarding => {
+                        AttemptError::Unknown(format!("{address}: another controller has become active"))
                     }
-                    Ok(Err(status)) => classify(&address, &status),
-                    Err(_) => AttemptError::Unknown(format!("{address}: the request timed out")),
                 }
             }
         };
-        controllers.failed(Purpose::Requests, &address, &error, &mut search);
+        controllers.failed(purpose, &address, &error, &mut search);
         match &error {
-            AttemptError::Unknown(why) if repeat == Repeat::Never => return Err(ControllerError::Unknown(why.clone())),
+            AttemptError::Unknown(why) if repeat != Repeat::Harmless => {
+                return Err(ControllerError::Unknown(why.clone()));
+            }
             AttemptError::Unknown(_) => sent_without_answer = true,
             AttemptError::Denied(why) => return Err(ControllerError::Definite(why.clone())),
             AttemptError::NotActive(_) | AttemptError::Unsent(_) => {}

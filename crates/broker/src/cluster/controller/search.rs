@@ -21,6 +21,8 @@ const SHORTEST_ATTEMPT: Duration = Duration::from_millis(100);
 const FAILED_LATELY: Duration = Duration::from_secs(2);
 /// How long a controller that is stopped or cut off goes unnoticed.
 const SILENCE_LIMIT: Duration = Duration::from_secs(1);
+/// The limit for [`Purpose::Forwarding`]. The default `request.timeout.ms` of clients.
+const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 /// How long a controller may take to pass on what the active one has committed. The others learn of
 /// a commit with the active one's next message.
 const OUTDATED_AFTER: Duration = Duration::from_millis(500);
@@ -33,6 +35,9 @@ const MAX_REPLY_BYTES: usize = 64 << 20;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Purpose {
     Requests,
+    /// Clients' requests. An interrupted one cannot be repeated, so it waits for a slow controller
+    /// until that controller is [replaced](Controllers::replaced).
+    Forwarding,
     Session,
     Watch,
 }
@@ -55,7 +60,7 @@ pub(crate) struct Controllers {
     endpoints: Vec<String>,
     security: Security,
     channels: Mutex<HashMap<(Purpose, String), Channel>>,
-    active: Mutex<Option<String>>,
+    active: watch::Sender<Option<String>>,
     /// The newest version of the metadata that an active controller has reported.
     committed: watch::Sender<u64>,
     /// When each controller last failed to answer. Only contains configured addresses and the hints
@@ -82,7 +87,7 @@ impl Controllers {
             endpoints,
             security,
             channels: Mutex::default(),
-            active: Mutex::default(),
+            active: watch::Sender::new(None),
             committed: watch::Sender::new(0),
             failures: Mutex::default(),
         }
@@ -90,7 +95,7 @@ impl Controllers {
 
     /// Starts with the controller that answered last.
     pub(crate) fn search(&self) -> Search {
-        Search { round: VecDeque::new(), rounds: 0, hints: 0, hint: self.active.lock().clone() }
+        Search { round: VecDeque::new(), rounds: 0, hints: 0, hint: self.active.borrow().clone() }
     }
 
     /// The next address to try. Pauses after each full round. `None` if the deadline is near or no
@@ -133,7 +138,11 @@ impl Controllers {
         }
         let endpoint = raftsman_net::endpoint(address)
             .map_err(|e| AttemptError::Unsent(format!("{address} is not a valid address: {e}")))?;
-        let connecting = endpoint.connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, self.security.clone()));
+        let (endpoint, silence_limit) = match purpose {
+            Purpose::Forwarding => (endpoint.keep_alive_while_idle(false), FORWARDING_SILENCE_LIMIT),
+            Purpose::Requests | Purpose::Session | Purpose::Watch => (endpoint, SILENCE_LIMIT),
+        };
+        let connecting = endpoint.connect_with_connector(raftsman_net::connector(silence_limit, self.security.clone()));
         let channel = connecting.await.map_err(|e| AttemptError::Unsent(format!("{address}: {}", root_cause(&e))))?;
         self.channels.lock().insert(key, channel.clone());
         Ok(channel)
@@ -142,9 +151,26 @@ impl Controllers {
     /// Records that this controller answered as the active one.
     pub(crate) fn answered(&self, address: &str) {
         self.failures.lock().remove(address);
-        let mut active = self.active.lock();
-        if active.as_deref() != Some(address) {
-            *active = Some(address.to_owned());
+        self.active.send_if_modified(|active| {
+            let is_new = active.as_deref() != Some(address);
+            if is_new {
+                *active = Some(address.to_owned());
+            }
+            is_new
+        });
+    }
+
+    /// Returns when another controller than this one has become active, and responses that were
+    /// already on their way have had time to arrive.
+    pub(crate) async fn replaced(&self, address: &str) {
+        let is_other = |active: &Option<String>| active.as_deref().is_some_and(|active| active != address);
+        let mut active = self.active.subscribe();
+        // The sender is a part of `self`, so the wait cannot fail.
+        while active.wait_for(is_other).await.is_ok() {
+            tokio::time::sleep(OUTDATED_AFTER).await;
+            if is_other(&active.borrow()) {
+                return;
+            }
         }
     }
 
@@ -161,7 +187,7 @@ impl Controllers {
             // The sender is a part of `self`, so the wait cannot fail.
             let wanted = committed.wait_for(|committed| *committed > received()).await.map_or(0, |wanted| *wanted);
             tokio::time::sleep(OUTDATED_AFTER).await;
-            if received() < wanted && self.active.lock().as_deref().is_some_and(|active| active != address) {
+            if received() < wanted && self.active.borrow().as_deref().is_some_and(|active| active != address) {
                 return;
             }
         }
@@ -170,11 +196,9 @@ impl Controllers {
     /// Records a failed attempt and forgets the controller as the active one. The search then
     /// follows the hint, if there is one.
     pub(crate) fn failed(&self, purpose: Purpose, address: &str, error: &AttemptError, search: &mut Search) {
-        let mut active = self.active.lock();
-        if active.as_deref() == Some(address) {
-            *active = None;
-        }
-        drop(active);
+        self.active.send_if_modified(|active| active.take_if(|active| active == address).is_some());
+        // This connection is slow to notice a dead controller, so only the active one's is reused.
+        self.channels.lock().remove(&(Purpose::Forwarding, address.to_owned()));
         match error {
             // A hint to a controller that has just failed, or to the one that gave the hint, is
             // ignored.

@@ -100,6 +100,16 @@ impl FakeController {
         }
     }
 
+    /// Blocks the controller's only thread, so that it does not even respond to pings.
+    pub(super) async fn stall(&self, duration: std::time::Duration) {
+        let (started, has_started) = tokio::sync::oneshot::channel();
+        self.runtime.lock().as_ref().unwrap().spawn(async move {
+            started.send(()).unwrap();
+            std::thread::sleep(duration);
+        });
+        has_started.await.unwrap();
+    }
+
     /// Stops the controller abruptly.
     pub(super) fn kill(&self) {
         if let Some(runtime) = self.runtime.lock().take() {

@@ -81,6 +81,27 @@ async fn what_was_sent_and_not_answered_is_unknown_and_sent_once() {
 }
 
 #[tokio::test]
+async fn a_forwarded_request_waits_for_a_stalled_controller() {
+    let controller = FakeController::start(answering());
+    let client = client(vec![controller.endpoint()]);
+    assert_eq!(forward(&client, LONG).await, Ok(9));
+    controller.stall(Duration::from_secs(2)).await;
+    assert_eq!(forward(&client, LONG).await, Ok(9));
+}
+
+#[tokio::test]
+async fn a_forwarded_request_stops_waiting_when_another_controller_is_active() {
+    let (silent, successor) = (FakeController::start(Script::default()), FakeController::start(answering()));
+    let client = client(vec![silent.endpoint(), successor.endpoint()]);
+    let (outcome, ()) = tokio::join!(forward(&client, LONG), async {
+        silent.until(|script| script.forwards == 1).await;
+        client.controllers().answered(&successor.address.to_string());
+    });
+    assert!(matches!(&outcome, Err(ControllerError::Unknown(why)) if why.contains("become active")), "{outcome:?}");
+    assert_eq!(successor.script(|script| script.forwards), 0);
+}
+
+#[tokio::test]
 async fn controllers_of_earlier_versions_are_given_what_they_know() {
     let administered = Some(AdministerReply { version: 8, ..Default::default() });
     let earlier = || Script { is_earlier: true, administered: administered.clone(), ..Script::default() };
