@@ -5,7 +5,7 @@
 //! Read `fault` for what happens to the cluster, `judge` for how the output is checked.
 
 mod fault;
-mod job;
+pub mod job;
 mod judge;
 
 use std::fs;

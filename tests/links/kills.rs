@@ -66,7 +66,7 @@ fn raftsman_three_nodes() {
     migrate(ProcessCluster::prepare(&ClusterOptions::new(3, &SETTINGS)));
 }
 
-fn prepare_kafka(release: &str, nodes: usize) -> ProcessCluster {
+pub fn prepare_kafka(release: &str, nodes: usize) -> ProcessCluster {
     require(&[Need::Jdk]);
     let program = apache_kafka_release(release).expect("Kafka can be installed");
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::for_java_clients(nodes, Some(&program)));

@@ -3,7 +3,9 @@
 use std::process::Command;
 
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkProperty};
-use raftsman_testkit::{Access, ClusterOptions, Identity, PATIENCE, ProcessCluster, Protection, wait_until};
+use raftsman_testkit::{
+    Access, ClusterOptions, Identity, PATIENCE, ProcessCluster, Protection, RunningCommand, wait_until,
+};
 
 use super::rig::{GROUP, SETTINGS, Side, assert_has, start};
 use crate::security::secrets::spellings;
@@ -54,6 +56,7 @@ fn read_permissions_suffice_and_the_password_is_in_no_output_log_or_backup() {
     assert_has(&new.run(&format!("{create} --dry-run")), &["Note: orders", "Read"]);
     allow_reading(&source);
     printed += &new.run(&create);
+    assert_has(&printed, &["Warning: The credentials in sasl.jaas.config are stored unencrypted"]);
     printed += &new.wait_for_row("orders 0 following 2 2 0");
     printed += &new.run("kafka-configs --describe --all --topic orders");
     let is_in_backup = |text: &str| {
@@ -69,6 +72,52 @@ fn read_permissions_suffice_and_the_password_is_in_no_output_log_or_backup() {
         assert_eq!(printed.lines().find(|line| line.contains(&spelling)), None);
         assert!(!is_in_backup(&spelling));
     }
+}
+
+#[test]
+fn a_key_or_a_reference_keeps_the_password_off_the_destinations_disk() {
+    let (source, old, user) = start_secured(Protection::Scram);
+    let (password, keys) = (&user.password.as_ref().unwrap().secret, ["1".repeat(32), "2".repeat(32)]);
+    allow_reading(&source);
+    old.write("orders", "a");
+    let (mut destination, new) = start(&[("link.credentials.key", &keys[0])]);
+    let create = create_command(&source, &format!("{}\n{password}\n", user.properties()));
+    let mut command = RunningCommand::start(
+        &format!("{create} --bootstrap-server {}", new.0.servers).split(' ').collect::<Vec<_>>(),
+        |_| {},
+    );
+    assert!(command.wait(PATIENCE).success());
+    assert_has(&command.output(), &["without effect on the link: line"]);
+    assert!(!command.output().contains(password) && !command.output().contains("unencrypted"));
+    assert_has(&new.run(&create), &["already exists"]);
+    new.wait_for_row("orders 0 following 1");
+
+    let mut restart = |key: &str, value: &str| {
+        destination.node(1).kill();
+        destination.node(1).set(key, value);
+        destination.node(1).set_environment("LINK_PASSWORD", password);
+        destination.start_nodes();
+    };
+    restart("link.credentials.key", &keys[1]);
+    new.wait_for_output("link describe", "cannot decrypt");
+    restart("link.credentials.old.key", &keys[0]);
+    new.wait_for_row("orders 0 following 1");
+    assert_has(&new.run(&create), &["new options"]);
+    restart("link.credentials.old.key", &keys[1]);
+    new.wait_for_row("orders 0 following 1");
+
+    destination.node(1).kill();
+    ["link.credentials.key", "link.credentials.old.key"].iter().for_each(|key| destination.node(1).unset(key));
+    destination.start_nodes();
+    let reference = |name: &str| create_command(&source, &user.properties().replace(password, name));
+    assert_has(&new.try_run(&reference("${env:PATH}")).unwrap_err(), &["only to variables named LINK_"]);
+    assert!(!new.run(&reference("${env:LINK_PASSWORD}")).contains("unencrypted"));
+    old.write("orders", "b");
+    new.wait_for_row("orders 0 following 2");
+    let data = destination.node(1).data();
+    let is_on_disk =
+        |text: &str| Command::new("grep").args(["-rqF", "--", text]).arg(&data).status().unwrap().success();
+    assert!(is_on_disk("LINK_PASSWORD") && !spellings(password).iter().any(|it| is_on_disk(it)));
 }
 
 #[test]
@@ -96,7 +145,7 @@ fn acls_follow_over_mtls_and_managing_a_link_needs_permissions() {
     assert_denied("link list", "Describe");
     destination.allow(Protection::USER, &["--cluster", "--operation", "Describe"]);
     assert_denied(&format!("{create} --dry-run"), "Alter");
-    for verb in ["pause", "resume", "promote", "failover", "delete", "recopy --topic orders"] {
+    for verb in ["pause", "resume", "promote", "failover", "delete", "rewind", "recopy --topic orders"] {
         assert_denied(&format!("link {verb} east"), "Alter");
     }
     destination.allow(Protection::USER, &["--cluster", "--operation", "Alter"]);

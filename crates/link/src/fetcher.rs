@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::rules::batches::read_batches;
 use crate::rules::copy::{CopyEvent, CopyRequest, Now};
 use crate::running::{RunningLink, blocking};
-use crate::source::source_error;
+use crate::source::{client_options, source_error};
 
 /// The first version of Fetch that names topics by ID, and so cannot read a recreated topic.
 const FETCH_BY_ID: i16 = 13;
@@ -189,7 +189,7 @@ impl Fetcher {
         // A closed connection fails the request, so that all partitions are compared after a restart of the source.
         let connection = match self.connection.take() {
             Some(connection) => connection,
-            None => Connection::open(&self.broker.host, self.broker.port, &self.options).await?,
+            None => self.connect().await?,
         };
         let responses = if is_bounds {
             bounds(&connection, requested).await?
@@ -198,6 +198,17 @@ impl Fetcher {
         };
         self.connection = Some(connection);
         Ok(responses)
+    }
+
+    /// After a rejected authentication, the next attempt uses a secret that may have been renewed.
+    async fn connect(&mut self) -> Result<Connection, ClientError> {
+        let (link, opened) = (&self.link, Connection::open(&self.broker.host, self.broker.port, &self.options).await);
+        if opened.as_ref().is_err_and(|error| error.code().is_some()) {
+            let renewed = client_options(&link.host, &link.name, &link.link.settings).await;
+            let address = self.broker.host.clone();
+            self.options = renewed.map_err(|cause| ClientError::Connection { address, cause })?;
+        }
+        opened
     }
 
     async fn fetch(

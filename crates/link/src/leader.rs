@@ -5,18 +5,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{CopyFailure, LinkState, MetadataImage};
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::metadata::{MetadataResponse, MetadataResponseTopic};
-use raftsman_replica::MirrorChange;
+use raftsman_replica::{AppendError, MirrorChange};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use crate::fetcher::{Fetcher, SourceBroker};
 use crate::rules::copy::{CopyView, PartitionCopy, SourceLeader};
-use crate::rules::topics::{is_compacted, tombstone_retention_ms};
+use crate::rules::topics::{is_compacted, is_purged, tombstone_retention_ms};
 use crate::running::{LedPartition, RunningLink, blocking};
 use crate::source::{Source, source_error};
 
@@ -26,14 +26,14 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 const RECONNECT_BACKOFF: Duration = Duration::from_secs(1);
 const METADATA_MAX_AGE: Duration = Duration::from_secs(30);
 
-/// Applies this cluster's metadata, and aborts open transactions where it says so.
+/// Applies this cluster's metadata, and aborts open transactions or truncates logs where it says so.
 pub(crate) async fn follow_metadata(link: Arc<RunningLink>) {
     let mut images = link.host.images.clone();
     loop {
         let image = images.borrow_and_update().clone();
-        let (aborting, shared) = (apply(&link, &image), link.clone());
-        if !aborting.is_empty() {
-            blocking(move || abort_transactions(&shared, &aborting)).await;
+        let (changing, shared) = (apply(&link, &image), link.clone());
+        if !changing.is_empty() {
+            blocking(move || changing.into_iter().for_each(|at| change_log(&shared, at))).await;
             sleep(RETRY_BACKOFF).await;
         } else if images.changed().await.is_err() {
             return;
@@ -42,9 +42,9 @@ pub(crate) async fn follow_metadata(link: Arc<RunningLink>) {
     }
 }
 
-/// Returns the partitions whose open transactions have to be aborted.
+/// Returns the partitions whose logs have to change without the source.
 fn apply(link: &RunningLink, image: &MetadataImage) -> Vec<TopicIdPartition> {
-    let (now, me, mut aborting) = (link.now().monotonic, Some(link.host.node_id), Vec::new());
+    let (now, me, mut changing) = (link.now().monotonic, Some(link.host.node_id), Vec::new());
     let mut partitions = link.partitions.lock();
     let mut before = std::mem::take(&mut *partitions);
     let mut needs_lookup = false;
@@ -58,7 +58,8 @@ fn apply(link: &RunningLink, image: &MetadataImage) -> Vec<TopicIdPartition> {
                 failure: mirror.failure(*index),
                 is_compacted: is_compacted(image, &topic.name),
                 tombstone_retention_ms: tombstone_retention_ms(image, &topic.name, mirror),
-                accepts_gaps: mirror.accepts_gaps,
+                accepts_gaps: mirror.accepts_gaps || is_purged(image, &topic.name),
+                offsets: mirror.offsets_of(*index),
                 complete_at: mirror.complete_at,
             };
             let mut led = before.remove(&at).unwrap_or_else(|| {
@@ -71,23 +72,34 @@ fn apply(link: &RunningLink, image: &MetadataImage) -> Vec<TopicIdPartition> {
             });
             needs_lookup |= led.copy.set_view(now, view);
             partitions.insert(at, led);
-            aborting.extend(mirror.state.aborts_transactions().then_some(at));
+            changing
+                .extend((mirror.state.aborts_transactions() || mirror.state == LinkState::Truncating).then_some(at));
         }
     }
     if needs_lookup || !before.is_empty() {
         link.needs_lookup.notify_one();
     }
-    aborting
+    changing
 }
 
-fn abort_transactions(link: &RunningLink, partitions: &[TopicIdPartition]) {
-    let replicas = &link.host.replicas;
-    for at in partitions {
-        if let Some(log) = replicas.mirror_log(*at).filter(|log| log.has_open_transaction)
-            && let Err(error) = replicas.change_mirror(*at, log, &MirrorChange::AbortTransactions)
-        {
-            tracing::debug!(link = %link.name, partition = %at, "aborting transactions will be retried: {error}");
+/// Aborts the open transactions, or rewinds the log. May block on the disk.
+fn change_log(link: &RunningLink, at: TopicIdPartition) {
+    let Some(log) = link.host.replicas.mirror_log(at) else { return };
+    let change = link.partitions.lock().get(&at).and_then(|led| match led.copy.state().aborts_transactions() {
+        true => log.has_open_transaction.then_some(MirrorChange::AbortTransactions),
+        false => led.copy.rewind(&log),
+    });
+    let Some(change) = change else { return };
+    match (link.host.replicas.change_mirror(at, log, &change), &change) {
+        (Ok(()), MirrorChange::Rewind { common_end, .. }) => {
+            tracing::info!(link = %link.name, partition = %at, "rewound from offset {} to {common_end}", log.end);
         }
+        (Ok(()), _) => {}
+        (Err(AppendError::Invalid { message, .. }), MirrorChange::Rewind { .. }) => {
+            tracing::warn!(link = %link.name, partition = %at, "the rewind has stopped, and has to be repeated: {message}");
+            link.partitions.lock().entry(at).and_modify(|led| led.copy.fail(CopyFailure::Diverged));
+        }
+        (Err(error), _) => tracing::debug!(link = %link.name, partition = %at, "{change:?} will be retried: {error}"),
     }
 }
 

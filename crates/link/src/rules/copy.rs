@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use raftsman_metadata::{CopyFailure, LinkState};
+use raftsman_metadata::{CopyFailure, LinkState, MirrorOffsets};
 use raftsman_protocol::messages::describe_links::DescribedMirrorPartition;
 use raftsman_records::{BatchHeader, RecordBatch};
 use raftsman_replica::{MirrorChange, MirrorLog};
@@ -18,6 +18,9 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
 /// The lag is unknown if the source's last response is older than this.
 const RESPONSE_AGE_MAX: Duration = Duration::from_secs(10);
+
+/// A new leader reports the source as unavailable if it has had no response for this long.
+const FIRST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A promotion assumes that producers have stopped when no record has arrived for this long.
 const QUIET_PERIOD: Duration = Duration::from_secs(1);
@@ -40,7 +43,9 @@ pub struct CopyView {
     pub leader_epoch: LeaderEpoch,
     pub failure: Option<CopyFailure>,
     pub is_compacted: bool,
+    /// Whether copying continues at the source's log start if the source has deleted uncopied records.
     pub accepts_gaps: bool,
+    pub offsets: MirrorOffsets,
     /// `delete.retention.ms`, unless tombstones are not checked.
     pub tombstone_retention_ms: Option<i64>,
     pub complete_at: WallTime,
@@ -98,7 +103,9 @@ pub struct PartitionCopy {
     source_end: Offset,
     error: Option<String>,
     retry_at: MonotonicTime,
+    /// The source's last response to this leader, or else the start of the leadership.
     responded_at: MonotonicTime,
+    has_responded: bool,
     /// When the last successful fetch was sent.
     observed_at: MonotonicTime,
     /// The last append or change of the mirror state.
@@ -123,6 +130,7 @@ impl PartitionCopy {
             error: None,
             retry_at: now,
             responded_at: now,
+            has_responded: false,
             observed_at: now,
             changed_at: now,
             must_commit: 0,
@@ -230,6 +238,7 @@ impl PartitionCopy {
                 Ok(Vec::new())
             }
             CopyEvent::Bounds { start, end, last } => {
+                let start = start.max(self.view.offsets.start.min(end));
                 (self.source_start, self.source_end) = (start, end);
                 self.phase = match last {
                     _ if end < log.end => Phase::Failed(CopyFailure::SourceTruncated),
@@ -249,6 +258,7 @@ impl PartitionCopy {
             CopyEvent::Fetched { sent, start, end, batches } => {
                 (self.source_start, self.source_end) = (start.max(self.source_start), end);
                 (self.error, self.responded_at, self.observed_at) = (None, now.monotonic, sent.monotonic);
+                self.has_responded = true;
                 self.fetched(now, sent.wall, log, batches)
             }
         };
@@ -292,7 +302,7 @@ impl PartitionCopy {
         if is_late && log.start < log.end && have_gap(log.end, &batches) {
             return Err(CopyFailure::TombstonesMissed);
         }
-        let start = self.source_start.min(log.high_watermark);
+        let start = self.followed_start().min(log.high_watermark);
         let mut changes = Vec::from_iter((start > log.start).then_some(MirrorChange::AdvanceStart(start)));
         if self.view.state.copies() && !batches.is_empty() {
             (self.changed_at, self.must_commit) = (now.monotonic, log.end);
@@ -303,6 +313,24 @@ impl PartitionCopy {
             changes.push(MirrorChange::Append(batches));
         }
         Ok(changes)
+    }
+
+    /// The offset below which the copy has to delete its records.
+    fn followed_start(&self) -> Offset {
+        if self.source_start > self.view.offsets.source_start { self.source_start } else { 0 }
+    }
+
+    /// The truncation that a rewind still needs.
+    pub fn rewind(&self, log: &MirrorLog) -> Option<MirrorChange> {
+        let MirrorOffsets { needed_from, common_end, .. } = self.view.offsets;
+        // A log cannot grow at its start, so it is emptied.
+        let to = if log.start > needed_from { 0 } else { common_end };
+        let is_due = self.view.state == LinkState::Truncating && self.failure().is_none() && self.is_current(log);
+        (is_due && log.end > to).then_some(MirrorChange::Rewind { common_end, to })
+    }
+
+    pub fn fail(&mut self, failure: CopyFailure) {
+        self.phase = Phase::Failed(failure);
     }
 
     fn note_progress(&mut self, sent: WallTime, log: &MirrorLog) {
@@ -322,13 +350,15 @@ impl PartitionCopy {
         let quiet_period = if state == LinkState::Promoting { QUIET_PERIOD } else { Duration::ZERO };
         Some(match () {
             () if !self.is_current(log) => "waiting for the leader to apply the new state",
+            () if self.rewind(log).is_some() => "quarantining the diverged records, which needs disk space",
+            () if state == LinkState::Truncating && !log.is_replicated => "waiting for the in-sync replicas",
             () if log.high_watermark < log.end => "waiting for the in-sync replicas",
             () if state.aborts_transactions() && log.has_open_transaction => {
                 "aborting open transactions, which needs enough in-sync replicas"
             }
             () if !state.follows() => return None,
             () if !is_fresh => "waiting for a response from the source",
-            () if self.source_end > log.end || self.source_start > log.start => "catching up with the source",
+            () if self.source_end > log.end || self.followed_start() > log.start => "catching up with the source",
             () if log.has_open_transaction => "waiting for an open transaction in the source cluster to end",
             () if self.observed_at <= self.changed_at + quiet_period => "waiting for the source's producers to stop",
             () => return None,
@@ -339,7 +369,7 @@ impl PartitionCopy {
     pub fn describe(&self, now: MonotonicTime, log: Option<&MirrorLog>, status: &mut DescribedMirrorPartition) {
         let age = now.since(self.responded_at);
         (status.source_end_offset, status.complete_at_ms) = (self.source_end, self.complete_at.0);
-        status.last_response_age_ms = age.as_millis() as i64;
+        status.last_response_age_ms = if self.has_responded { age.as_millis() as i64 } else { -1 };
         let Some(log) = log else { return };
         status.is_verified = self.needs_source() && self.phase == Phase::Copying && self.error.is_none();
         let is_fresh = status.is_verified && age <= RESPONSE_AGE_MAX;
@@ -351,6 +381,7 @@ impl PartitionCopy {
         let (state, message) = match &self.error {
             _ if is_fresh || !self.needs_source() => (self.view.state.name(), obstacle.filter(|_| !is_steady)),
             Some(error) => ("unavailable", Some(error.as_str())),
+            None if !self.has_responded && age > FIRST_RESPONSE_TIMEOUT => ("unavailable", obstacle),
             None if self.phase == Phase::Copying => ("unavailable", obstacle),
             None => ("checking", obstacle),
         };

@@ -1,7 +1,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use raftsman_metadata::{CopyFailure, LinkState};
+use raftsman_metadata::{CopyFailure, LinkState, MirrorOffsets};
 use raftsman_protocol::messages::describe_links::DescribedMirrorPartition;
 use raftsman_records::{BatchBuilder, Compression, RecordBatch, empty_batch};
 use raftsman_replica::{MirrorChange, MirrorLog};
@@ -39,6 +39,7 @@ impl Rig {
             failure: None,
             is_compacted: true,
             accepts_gaps: false,
+            offsets: MirrorOffsets::default(),
             tombstone_retention_ms: Some(60_000),
             complete_at: WallTime(0),
         };
@@ -49,6 +50,7 @@ impl Rig {
             high_watermark: 0,
             end: 0,
             has_open_transaction: false,
+            is_replicated: true,
         };
         let mut rig = Rig {
             copy: PartitionCopy::new(now.monotonic, view),
@@ -120,7 +122,7 @@ impl Rig {
                 (self.log.start, self.log.end) = (offset, offset);
                 self.change(|view| view.leader_epoch = view.leader_epoch.next());
             }
-            MirrorChange::AbortTransactions => panic!("a copy aborts nothing"),
+            MirrorChange::AbortTransactions | MirrorChange::Rewind { .. } => panic!("a fetch caused {change:?}"),
         }
         self.log.high_watermark = self.log.end;
     }
@@ -171,6 +173,46 @@ fn the_log_start_follows_without_new_records() {
     rig.source_start = 8;
     rig.run();
     assert_eq!(rig.log.start, 8);
+}
+
+#[test]
+fn a_start_position_leaves_out_older_records_but_a_failback_keeps_them() {
+    let mut rig = Rig::new(0, &[]);
+    rig.source = vec![batch(0..5, "a"), batch(5..10, "b")];
+    rig.view.offsets.start = 7;
+    [LinkState::Paused, LinkState::Following].into_iter().for_each(|state| rig.enter(state));
+    rig.run();
+    assert_eq!((rig.log.start..rig.log.end, rig.copied.len(), rig.status().lag), (7..10, 1, 0));
+
+    let mut rig = Rig::with_ten_records();
+    rig.change(|view| view.offsets.source_start = 7);
+    for (source_start, start) in [(7, 0), (8, 8)] {
+        rig.source_start = source_start;
+        rig.run();
+        assert_eq!((rig.log.start, rig.status().is_ready), (start, true));
+    }
+}
+
+#[test]
+fn a_rewind_is_ready_when_all_in_sync_replicas_have_truncated() {
+    let mut rig = Rig::with_ten_records();
+    rig.view.offsets = MirrorOffsets { needed_from: 2, common_end: 5, ..Default::default() };
+    rig.enter(LinkState::Stopping);
+    assert_eq!((rig.copy.rewind(&rig.log), rig.status().is_ready), (None, true));
+    rig.enter(LinkState::Truncating);
+    for (offsets, is_replicated, to, is_ready) in [
+        (2..10, true, Some(5), false),
+        (3..10, true, Some(0), false),
+        (3..3, true, Some(0), false),
+        (2..5, false, None, false),
+        (2..5, true, None, true),
+        (0..0, true, None, true),
+    ] {
+        let (start, end) = (offsets.start, offsets.end);
+        rig.log = MirrorLog { start, end, high_watermark: end, is_replicated, ..rig.log };
+        let change = to.map(|to| MirrorChange::Rewind { common_end: 5, to });
+        assert_eq!((rig.copy.rewind(&rig.log), rig.status().is_ready), (change, is_ready), "{offsets:?}");
+    }
 }
 
 #[test]

@@ -23,6 +23,8 @@ pub(crate) struct SourceGroup {
     pub is_share: bool,
     pub has_members: bool,
     pub offsets: Result<Vec<SourceOffset>, String>,
+    /// How many records a share group has acknowledged after its `offsets`.
+    pub redelivered: i64,
 }
 
 pub(crate) struct SourceOffset {
@@ -41,14 +43,27 @@ impl Source {
         let mut groups = Vec::new();
         for (listed, id) in join_all(asked).await.into_iter().zip(metadata.brokers.keys()) {
             match listed {
-                Ok(listed) => groups.extend(listed),
+                Ok((listed, excluded)) => {
+                    groups.extend(listed);
+                    let message = "The group is excluded from the link.";
+                    notes.extend(excluded.iter().map(|id| note(NoteKind::ExcludedGroup, id, message)));
+                }
                 Err(error) => notes.push(note(NoteKind::Unreachable, &format!("source broker {id}"), &error)),
             }
+        }
+        for group in groups.iter().filter(|group| group.redelivered > 0 && !group.has_members) {
+            let message = format!(
+                "The share group will receive {} acknowledged records again, because only its start offsets can be \
+                 copied. To avoid that, let it consume all records on the source.",
+                group.redelivered
+            );
+            notes.push(note(NoteKind::Redelivery, &group.id, &message));
         }
         Ok(groups)
     }
 
-    async fn groups_of(&self, broker: i32, require_stable: bool) -> Result<Vec<SourceGroup>, String> {
+    /// The selected groups of one broker, and the IDs of its excluded groups.
+    async fn groups_of(&self, broker: i32, require_stable: bool) -> Result<(Vec<SourceGroup>, Vec<Str>), String> {
         let connection = self.client.connection(broker, Lane::Ordinary).await.map_err(failed)?;
         let mut listed =
             connection.request(&ListGroupsRequest::default(), LIST_GROUPS_VERSION).await.map_err(failed)?;
@@ -56,36 +71,29 @@ impl Source {
             return Err(source_error(listed.error_code));
         }
         listed.groups.retain(|group| self.selection.has_group(&group.group_id));
+        let excluded = listed.groups.extract_if(.., |group| self.selection.excludes_group(&group.group_id));
+        let excluded = excluded.map(|group| group.group_id).collect();
         let mut groups = Vec::new();
         for chunk in listed.groups.chunks(REQUESTS_IN_FLIGHT) {
             let asked: Vec<_> = chunk.iter().map(|group| self.group(&connection, group, require_stable)).collect();
             groups.extend(join_all(asked).await);
         }
-        Ok(groups)
+        Ok((groups, excluded))
     }
 
     async fn group(&self, connection: &Connection, listed: &ListedGroup, require_stable: bool) -> SourceGroup {
         let (id, is_share) = (listed.group_id.detached(), listed.group_type.eq_ignore_ascii_case("share"));
+        let has_members = !["", "Empty", "Dead"].iter().any(|state| listed.group_state.eq_ignore_ascii_case(state));
+        let mut redelivered = 0;
         let offsets = if is_share {
-            self.start_offsets(&id).await
+            self.start_offsets(&id, has_members).await.map(|(offsets, count)| {
+                redelivered = count;
+                offsets
+            })
         } else {
             committed_offsets(connection, &id, require_stable).await
         };
-        let has_members = !["", "Empty", "Dead"].iter().any(|state| listed.group_state.eq_ignore_ascii_case(state));
-        SourceGroup { id, is_share, has_members, offsets }
-    }
-
-    async fn start_offsets(&self, group_id: &str) -> Result<Vec<SourceOffset>, String> {
-        let started =
-            self.client.share_offsets(group_id).await.map_err(failed)?.into_iter().filter(|(_, it)| it.start.is_some());
-        Ok(started
-            .map(|(at, it)| SourceOffset {
-                topic: at.topic.into(),
-                partition: at.partition,
-                offset: it.start,
-                metadata: None,
-            })
-            .collect())
+        SourceGroup { id, is_share, has_members, offsets, redelivered }
     }
 }
 

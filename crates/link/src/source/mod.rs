@@ -1,26 +1,29 @@
 //! Requests to the source cluster, other than those for records.
 
+mod credentials;
 mod groups;
+mod logs;
 mod properties;
+mod share_groups;
 mod survey;
+mod watch;
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_client::{Client, ClientError};
+use raftsman_client::{Client, ClientError, ClientOptions};
 use raftsman_config::join_host_port;
 use raftsman_metadata::LinkSettings;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use raftsman_types::ErrorCode;
 
+pub use self::credentials::CredentialSettings;
 pub(crate) use self::groups::{SourceGroup, SourceOffset};
 pub(crate) use self::properties::is_used;
-pub(crate) use self::survey::Survey;
 use crate::rules::topics::Selection;
-use crate::running::{RunningLink, blocking};
+use crate::running::{LinkHost, RunningLink, blocking};
 
 const METADATA_VERSION: i16 = 12;
 const AUTHORIZED_OPERATIONS_FROM: i16 = 8;
@@ -28,7 +31,7 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct Source {
     pub client: Client,
-    selection: Selection,
+    pub selection: Selection,
     /// `None` while a link is being created.
     cluster_id: Option<Arc<str>>,
     addresses: Arc<Mutex<Vec<String>>>,
@@ -48,10 +51,19 @@ fn failed(error: ClientError) -> String {
     format!("a request to the source cluster failed: {error}")
 }
 
+/// Reads the link's keystores and referenced secrets again.
+pub(crate) async fn client_options(
+    host: &LinkHost,
+    name: &str,
+    settings: &LinkSettings,
+) -> Result<ClientOptions, String> {
+    let (name, properties, credentials) = (name.to_owned(), settings.properties.clone(), host.credentials.clone());
+    blocking(move || properties::client_options(&name, &properties, &credentials)).await
+}
+
 impl Source {
-    pub async fn connect(name: &str, settings: &LinkSettings, config_dir: Option<PathBuf>) -> Result<Source, String> {
-        let (selection, name, properties) = (Selection::of(settings)?, name.to_owned(), settings.properties.clone());
-        let options = blocking(move || properties::client_options(&name, &properties, config_dir.as_deref())).await?;
+    pub async fn connect(host: &LinkHost, name: &str, settings: &LinkSettings) -> Result<Source, String> {
+        let (selection, options) = (Selection::of(settings)?, client_options(host, name, settings).await?);
         let client = Client::connect(&settings.bootstrap_servers, options).await.map_err(failed)?;
         Ok(Source { client, selection, cluster_id: None, addresses: Arc::default() })
     }
@@ -66,7 +78,7 @@ impl Source {
         servers.retain(|address| settings.bootstrap_servers.split(',').all(|given| given != address));
         servers.insert(0, settings.bootstrap_servers);
         settings.bootstrap_servers = servers.join(",");
-        let source = Source::connect(&link.name, &settings, link.host.config_dir.clone()).await?;
+        let source = Source::connect(&link.host, &link.name, &settings).await?;
         Ok(Source { cluster_id: Some(link.link.source_cluster_id.clone()), addresses, ..source })
     }
 

@@ -9,6 +9,8 @@ use raftsman_metadata::SourceProperties;
 use raftsman_settings::node;
 use raftsman_settings::syntax::jaas;
 
+use super::credentials::CredentialSettings;
+
 const CLIENT_ID: &str = "client.id";
 const REQUEST_TIMEOUT: &str = "request.timeout.ms";
 const CONNECT_TIMEOUT: &str = "socket.connection.setup.timeout.ms";
@@ -17,15 +19,17 @@ const CONNECT_TIMEOUT: &str = "socket.connection.setup.timeout.ms";
 pub(crate) fn is_used(key: &str) -> bool {
     key.starts_with("ssl.")
         || key.starts_with("sasl.")
-        || ["security.protocol", CLIENT_ID, REQUEST_TIMEOUT, CONNECT_TIMEOUT].contains(&key)
+        || ["security.protocol", SourceProperties::REFERENCES, CLIENT_ID, REQUEST_TIMEOUT, CONNECT_TIMEOUT]
+            .contains(&key)
 }
 
 /// Reads keystores, and so blocks.
 pub(super) fn client_options(
     link: &str,
-    properties: &SourceProperties,
-    config_dir: Option<&Path>,
+    stored: &SourceProperties,
+    credentials: &CredentialSettings,
 ) -> Result<ClientOptions, String> {
+    let (properties, config_dir) = (&credentials.open(link, stored)?, credentials.config_dir.as_deref());
     let login = login_module(properties)?;
     let property = |key: &str| {
         if key == node::SASL_JAAS_CONFIG.name() { Some(login.to_owned()) } else { properties.0.get(key).cloned() }
@@ -84,7 +88,8 @@ mod tests {
     #[test]
     fn files_must_be_in_the_allowed_directory() {
         let check = |key: &str, value: &str, dir: Option<&str>| {
-            client_options("old", &SourceProperties([(key.into(), value.into())].into()), dir.map(Path::new))
+            let credentials = CredentialSettings { config_dir: dir.map(Into::into), ..Default::default() };
+            client_options("old", &SourceProperties([(key.into(), value.into())].into()), &credentials)
         };
         for (key, form) in [
             ("ssl.keystore.location", "PATH"),

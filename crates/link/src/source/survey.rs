@@ -1,7 +1,5 @@
 //! Reads the source's topics with their settings, and its ACLs and quotas.
 
-use std::collections::BTreeMap;
-
 use raftsman_client::{ClientError, DeleteAclsFilter};
 use raftsman_metadata::{AclFilter, ConfigResourceType, LinkSettings, LinkState, MetadataImage, NoteKind, Operation};
 use raftsman_protocol::Str;
@@ -11,22 +9,13 @@ use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, LinkNote
 use raftsman_types::{ErrorCode, TopicId};
 
 use super::{Source, failed, source_error};
+use crate::rules::account::Survey;
 use crate::rules::note;
+use crate::rules::positions::may_rewind;
 use crate::rules::topics::copied_settings;
 
 const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 const TOPICS_PER_REQUEST: usize = 500;
-
-#[derive(Default)]
-pub(crate) struct Survey {
-    pub cluster_id: Str,
-    /// The selected and the mirrored topics that the link can read.
-    pub topics: BTreeMap<Str, SourceTopic>,
-    /// The IDs of the source's topics, or `None` for a mirrored topic that the source says does not exist.
-    pub topic_ids: BTreeMap<Str, Option<TopicId>>,
-    /// Whether some groups are known to have no coordinator.
-    pub has_offline_groups: bool,
-}
 
 impl Survey {
     fn skip(&mut self, name: &str, code: i16, notes: &mut Vec<LinkNote>) {
@@ -48,7 +37,11 @@ impl Source {
                 name == "__consumer_offsets" && topic.partitions.iter().any(|it| it.leader_id < 0);
             let is_visible = !topic.is_internal || name == crate::rules::topics::SCHEMAS_TOPIC;
             if is_visible && self.selection.has_topic(&name) && mirrored.binary_search(&name).is_err() {
-                names.push(name);
+                if self.selection.excludes_topic(&name) {
+                    notes.push(note(NoteKind::Excluded, &name, "The topic is excluded from the link."));
+                } else {
+                    names.push(name);
+                }
             }
         }
         // Only a request by name distinguishes a deleted topic from a denied one.
@@ -64,10 +57,12 @@ impl Source {
                 }
                 ErrorCode::None => {
                     let (topic_id, partitions) = (topic.topic_id, topic.partitions.len() as i32);
+                    let replicas = topic.partitions.iter().map(|it| it.replica_nodes.len() as i16).min().unwrap_or(0);
                     survey.topic_ids.insert(name.clone(), Some(TopicId(topic_id)));
-                    survey
-                        .topics
-                        .insert(name.clone(), SourceTopic { name, topic_id, partitions, ..Default::default() });
+                    survey.topics.insert(
+                        name.clone(),
+                        SourceTopic { name, topic_id, partitions, replicas, ..Default::default() },
+                    );
                 }
                 _ => survey.skip(&name, topic.error_code, notes),
             }
@@ -173,9 +168,7 @@ impl Source {
         survey: &mut Survey,
         notes: &mut Vec<LinkNote>,
     ) -> Result<(), String> {
-        let is_writable_here =
-            |name: &Str| image.topic_ids.get(&**name).is_some_and(|id| image.read_only_mirror(*id).is_none());
-        if !survey.topics.keys().any(is_writable_here) {
+        if !survey.topics.keys().any(|name| may_rewind(image, name)) {
             return Ok(());
         }
         let links = match self
@@ -191,12 +184,16 @@ impl Source {
             links => links.map_err(failed)?,
         };
         for mirror in links.iter().flat_map(|link| &link.topics) {
-            if let Some(topic) = survey.topics.get_mut(&mirror.name)
-                && LinkState::from_name(&mirror.state).is_some_and(LinkState::is_writable)
-            {
+            let Some(topic) = survey.topics.get_mut(&mirror.name) else { continue };
+            if LinkState::from_name(&mirror.state).is_some_and(LinkState::is_writable) {
                 topic.promoted_from = mirror.source_topic_id;
                 topic.promoted_ends = mirror.partitions.iter().map(|it| it.end_offset).collect();
                 topic.promoted_ms = mirror.partitions.first().map_or(0, |it| it.complete_at_ms);
+                if mirror.partitions.iter().any(|it| it.start_offset > 0) {
+                    topic.promoted_starts = mirror.partitions.iter().map(|it| it.start_offset).collect();
+                }
+            } else {
+                topic.follows = mirror.source_topic_id;
             }
         }
         Ok(())

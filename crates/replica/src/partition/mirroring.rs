@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use parking_lot::MutexGuard;
-use raftsman_log::TransactionMarker;
+use raftsman_log::{Log, LogError, TransactionMarker};
 use raftsman_metadata::LinkState;
 use raftsman_records::{RecordBatch, patch_base_offset_and_epoch};
 use raftsman_replication::IsrProposal;
@@ -53,13 +53,15 @@ impl Partition {
     pub fn mirror_log(&self) -> Option<MirrorLog> {
         let state = self.state.lock();
         let end = state.log.log_end_offset();
+        let leader = &self.serving(&state)?.0.machine;
         Some(MirrorLog {
-            leader_epoch: self.serving(&state)?.0.machine.leader_epoch(),
+            leader_epoch: leader.leader_epoch(),
             mirror_epoch: self.settings.read().mirror.as_ref()?.epoch,
             start: state.start(),
             high_watermark: state.high_watermark,
             end,
             has_open_transaction: state.log.last_stable_offset() < end,
+            is_replicated: leader.followers_with(end).count() + 1 >= leader.isr().committed().len(),
         })
     }
 
@@ -78,6 +80,7 @@ impl Partition {
             }
             MirrorChange::BeginAt(offset) => self.begin_at(based_on, *offset),
             MirrorChange::AbortTransactions => self.abort_transactions(based_on),
+            MirrorChange::Rewind { common_end, to } => self.rewind(based_on, *common_end, *to),
         }
     }
 
@@ -129,22 +132,55 @@ impl Partition {
         Ok(())
     }
 
-    /// In the new epoch the followers find their logs out of range, and restart them at the same offset.
     fn begin_at(self: &Arc<Self>, based_on: MirrorLog, offset: Offset) -> Result<(), AppendError> {
-        let (mut state, epoch) = (self.lock_mirror(based_on, LinkState::copies)?, based_on.leader_epoch);
+        let mut state = self.lock_mirror(based_on, LinkState::copies)?;
         if state.start() != based_on.end || offset <= based_on.end {
             return Err(AppendError::NotLeaderOrFollower);
         }
-        self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
+        self.move_log_end(&mut state, based_on.leader_epoch, &|log| log.reset_to(offset))
+    }
+
+    fn rewind(self: &Arc<Self>, based_on: MirrorLog, common_end: Offset, to: Offset) -> Result<(), AppendError> {
+        let mut state = self.lock_mirror(based_on, |state| state == LinkState::Truncating)?;
+        if state.tiered().is_some_and(|remote| remote.next_offset() > to) {
+            let message = "records in tiered storage cannot be truncated".to_owned();
+            return Err(AppendError::Invalid { code: ErrorCode::PolicyViolation, message, records: Vec::new() });
+        }
+        if let Err(error) = self.quarantine_tail(&mut state, common_end) {
+            self.directory().log_failed(&self.core, &error);
+            return Err(AppendError::Storage);
+        }
+        self.move_log_end(&mut state, based_on.leader_epoch, &|log| truncate_committed(log, to))
+    }
+
+    /// In the new epoch the followers find that their logs differ, and move them to the same offset.
+    fn move_log_end(
+        self: &Arc<Self>,
+        state: &mut ReplicaState,
+        epoch: LeaderEpoch,
+        change: &dyn Fn(&mut Log) -> Result<(), LogError>,
+    ) -> Result<(), AppendError> {
+        self.leave_role(state, &AppendError::NotLeaderOrFollower);
         // The epoch in the log keeps the replica from leading twice in that epoch.
-        let reset = state.log.reset_to(offset).and_then(|()| state.log.assign_epoch_start(epoch, offset));
+        let log = &mut state.log;
+        let moved = change(log).and_then(|()| log.assign_epoch_start(epoch, log.log_end_offset()));
         state.cuts += 1;
         state.high_watermark = state.log.log_end_offset();
-        self.log_start_uncertain(&mut state);
+        self.log_start_uncertain(state);
         let request = IsrProposal::for_epoch_above(epoch, epoch);
         state.epoch_request = Some(Box::new(request.clone()));
         self.core.isr_queue.push(Arc::clone(self), request);
-        reset.inspect_err(|error| self.directory().log_failed(&self.core, error)).map_err(|_| AppendError::Storage)
+        moved.inspect_err(|error| self.directory().log_failed(&self.core, error)).map_err(|_| AppendError::Storage)
+    }
+
+    /// Truncates a follower's log. Each replica compacts independently, so each one decides for itself
+    /// what it can keep after a rewind.
+    pub(super) fn truncate_follower(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
+        let was_committed = to < state.high_watermark.max(state.log.compacted_upto());
+        if was_committed && self.core.image().mirrors.contains_key(&self.at.topic_id) {
+            return truncate_committed(&mut state.log, to);
+        }
+        state.log.truncate_to(to).map(drop)
     }
 
     fn abort_transactions(self: &Arc<Self>, mut based_on: MirrorLog) -> Result<(), AppendError> {
@@ -165,4 +201,22 @@ impl Partition {
         }
         Ok(())
     }
+}
+
+/// Truncates committed records. If compaction may have removed older records because of them, the log
+/// is emptied, so that all of it is copied again.
+fn truncate_committed(log: &mut Log, to: Offset) -> Result<(), LogError> {
+    // The active segment is never compacted. `compacted_upto` omits an interrupted compaction.
+    let may_be_compacted = |log: &Log, from: Offset| match log.config().compact {
+        true => !log.spans_from(from).is_ok_and(|spans| spans.iter().all(|span| span.is_active)),
+        false => log.compacted_upto() > log.log_start_offset(),
+    };
+    if !may_be_compacted(log, to) {
+        log.truncate_to(to)?;
+        // A truncated abort marker may have let compaction remove the records of its transaction.
+        if !may_be_compacted(log, log.last_stable_offset()) {
+            return Ok(());
+        }
+    }
+    log.reset_to(0)
 }

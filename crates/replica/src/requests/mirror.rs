@@ -11,6 +11,8 @@ pub struct MirrorLog {
     pub high_watermark: Offset,
     pub end: Offset,
     pub has_open_transaction: bool,
+    /// Whether every in-sync follower has reported, in this leader epoch, that it has the whole log.
+    pub is_replicated: bool,
 }
 
 /// The only ways in which the leader's log of a mirror topic changes.
@@ -23,4 +25,10 @@ pub enum MirrorChange {
     /// Moves an empty log to a later offset. The replica leads again in the next leader epoch.
     BeginAt(Offset),
     AbortTransactions,
+    /// Quarantines the records from `common_end` on, and truncates the log to `to` or below. The
+    /// replica leads again in the next leader epoch.
+    Rewind {
+        common_end: Offset,
+        to: Offset,
+    },
 }

@@ -3,8 +3,13 @@ use crate::table::*;
 settings! {
     OfNode:
     LINK_CONFIG_DIR: String = "link.config.dir", TEXT, none, AtStart, Live WhereSet;
-        "Directory from which cluster links may read keystores, truststores and token files. If it is not set, links \
-         cannot use files."
+        "Directory from which cluster links may read keystores, truststores, token files and referenced secrets. If it \
+         is not set, links cannot use files."
+    LINK_CREDENTIALS_KEY: String = "link.credentials.key", PASSWORD, none, AtStart, Live WhereSet;
+        "Secret of at least 32 characters with which cluster links encrypt their source credentials in the metadata \
+         log; identical on all brokers."
+    LINK_CREDENTIALS_OLD_KEY: String = "link.credentials.old.key", PASSWORD, none, AtStart, Live WhereSet;
+        "Second secret for key rotation. It only decrypts."
     LINK_SYNC_INTERVAL_MS: i32 = "link.sync.interval.ms", int(10), "5000", AtStart, Live WhereSet;
         "How often cluster links copy new topics, topic settings, group offsets, ACLs and quotas."
 }

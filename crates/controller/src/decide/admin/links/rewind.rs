@@ -1,0 +1,189 @@
+//! `rewind`: makes writable topics follow the source again, from where the two clusters diverged.
+//!
+//! Every promotion and failover records its log ends in the cluster that became writable. Both
+//! clusters have the same records up to the ends of the latest one.
+
+use raftsman_metadata::{
+    LinkState, Mirror, MirrorEnd, MirrorOffsets, NoteKind, Operation, RemoteLogUse, TopicImage, features,
+};
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, SourceTopic};
+use raftsman_settings::topic;
+use raftsman_types::{Offset, TopicId, WallTime};
+use rand::Rng;
+
+use super::change::{LinkChange, invalid};
+use super::commands::authorize;
+use crate::decide::context::RequestError;
+
+/// The last time that one cluster stopped copying a topic from the other.
+struct Fork {
+    ends: Vec<Offset>,
+    /// See [`Mirror::complete_at`].
+    complete_at: WallTime,
+    /// Whether this cluster took over in a promotion, which is usually meant to last.
+    is_promoted_here: bool,
+}
+
+impl LinkChange<'_> {
+    pub fn rewind(&mut self, request: &AlterLinkRequest, rng: &mut impl Rng) -> Result<(), RequestError> {
+        features::check_link_option(self.draft.image(), "rewind").map_err(invalid)?;
+        let (name, found, expected) = (&self.name, &request.sync.source_cluster_id, &self.link.source_cluster_id);
+        if **found != **expected {
+            return Err(invalid(format!(
+                "The link {name} follows cluster {expected}, but has reached cluster {found}."
+            )));
+        }
+        if self.link.state == LinkState::FailingOver {
+            return Err(invalid(format!("The link {name} is failing over. Wait until the failover has finished.")));
+        }
+        let (is_forced, mut is_changed) = (request.force || !request.topics.is_empty(), false);
+        for source in &request.sync.topics {
+            is_changed |= self.rewind_topic(source, is_forced, rng)?;
+            self.draft.may_split();
+        }
+        if self.link.state.is_writable() && is_changed {
+            self.link.state = LinkState::Following;
+            self.store_link();
+        }
+        self.report_topics(&request.topics);
+        Ok(())
+    }
+
+    /// Returns whether the topic starts to follow.
+    fn rewind_topic(
+        &mut self,
+        source: &SourceTopic,
+        is_forced: bool,
+        rng: &mut impl Rng,
+    ) -> Result<bool, RequestError> {
+        let Some(topic) = self.draft.image().topic_by_name(&source.name).cloned() else {
+            if !self.was_deleted(source) {
+                return Ok(false);
+            }
+            authorize(self.call, Operation::Alter, &source.name)?;
+            return self.create(source, None, rng).map(|()| true);
+        };
+        let mirror = self.draft.image().mirrors.get(&topic.id).cloned();
+        let read_only = mirror.as_deref().filter(|it| !it.state.is_writable());
+        let is_stuck =
+            |it: &Mirror| it.state == LinkState::Adopting || (it.state.is_rewinding() && !it.failures.is_empty());
+        let fork = self.fork(&topic, mirror.as_deref(), source);
+        let obstacle = match (read_only, &fork) {
+            (Some(it), _) if it.link_id != self.link.id => format!("The topic follows the link {}.", it.link),
+            (Some(it), _) if !is_stuck(it) => return Ok(false),
+            _ if source.follows == topic.id.0 => "The source topic is a mirror of this topic.".to_owned(),
+            _ if source.logs.len() != source.partitions as usize => "The topic has changed meanwhile.".to_owned(),
+            (_, None) if !is_forced => {
+                "The topic is not a copy of the source's. To replace it, name it with --topic, or add --force."
+                    .to_owned()
+            }
+            (_, Some(fork)) if fork.is_promoted_here && !is_forced => {
+                "The topic was promoted. To rewind it, name it with --topic, or add --force.".to_owned()
+            }
+            _ => return self.stop_topic(&topic, mirror.as_deref(), source, fork, rng).map(|()| true),
+        };
+        self.note(NoteKind::NameTaken, &source.name, obstacle);
+        Ok(false)
+    }
+
+    fn fork(&self, topic: &TopicImage, mirror: Option<&Mirror>, source: &SourceTopic) -> Option<Fork> {
+        let id = TopicId(source.topic_id);
+        // Without topic IDs, only the same link is known to have copied the same topic.
+        let is_copy = |it: &&Mirror| match it.link_id == self.link.id {
+            true => it.has_source(id),
+            false => it.source_topic_id == id && id != TopicId::ZERO,
+        };
+        let here = mirror.filter(is_copy).map(|it| Fork {
+            ends: it.ends.iter().map(|end| end.offset).collect(),
+            complete_at: it.complete_at,
+            is_promoted_here: it.state == LinkState::Promoted,
+        });
+        let there = (source.promoted_from == topic.id.0).then(|| Fork {
+            ends: source.promoted_ends.clone(),
+            complete_at: WallTime(source.promoted_ms),
+            is_promoted_here: false,
+        });
+        let total = |fork: &Fork| fork.ends.iter().map(|end| i128::from(*end)).sum::<i128>();
+        there.into_iter().chain(here).max_by_key(|fork| (total(fork), fork.complete_at))
+    }
+
+    /// Makes the topic read-only. It is replaced by a new copy if a truncation cannot make it match the source.
+    fn stop_topic(
+        &mut self,
+        topic: &TopicImage,
+        before: Option<&Mirror>,
+        source: &SourceTopic,
+        fork: Option<Fork>,
+        rng: &mut impl Rng,
+    ) -> Result<(), RequestError> {
+        authorize(self.call, Operation::Alter, &topic.name)?;
+        authorize(self.call, Operation::Delete, &topic.name)?;
+        let mut mirror = self.new_mirror(source, Some(topic));
+        if let Some(fork) = &fork {
+            // Compaction in the source may have removed tombstones that this cluster has not seen.
+            let is_outdated =
+                tombstone_retention_ms(source).is_some_and(|ms| mirror.complete_at.0 - fork.complete_at.0 > ms);
+            mirror.complete_at = if is_outdated { mirror.complete_at } else { fork.complete_at };
+            mirror.offsets = (0..source.logs.len()).map(|it| offsets(it, before, source, fork, is_outdated)).collect();
+        }
+        let is_tiered = self.draft.image().remote_logs_of(topic.id).any(|(partition, log)| {
+            let MirrorOffsets { needed_from, common_end, .. } = mirror.offsets_of(partition);
+            log.usage == RemoteLogUse::Tiered && (log.next_offset() > common_end || log.start > needed_from)
+        });
+        let end = |index| MirrorEnd {
+            offset: mirror.offsets_of(index).common_end,
+            source_offset: -1,
+            aborted_producers: Vec::new(),
+        };
+        mirror.ends = (0..source.partitions).map(end).collect();
+        let cause = match fork {
+            None => "It is not a copy of the source's topic",
+            _ if topic.partitions.len() > source.logs.len() => "It has more partitions than the source's topic",
+            _ if is_tiered => "Its records in tiered storage cannot be truncated",
+            _ => {
+                self.store_mirror(topic.id, Mirror { state: LinkState::Stopping, ..mirror });
+                return self.align(topic, source, rng);
+            }
+        };
+        if !self.call.context.settings.delete_topic {
+            return Err(invalid(format!(
+                "Topic {} has to be replaced. {cause}. Set delete.topic.enable=true on the controllers.",
+                topic.name
+            )));
+        }
+        self.store_mirror(topic.id, Mirror { state: LinkState::Recopying, offsets: Vec::new(), ..mirror });
+        let message =
+            format!("{cause}, so a new copy replaces the topic. `raftsman topics deleted` lists the old one.");
+        self.note(NoteKind::Rewind, &topic.name, message);
+        Ok(())
+    }
+}
+
+fn offsets(
+    index: usize,
+    before: Option<&Mirror>,
+    source: &SourceTopic,
+    fork: &Fork,
+    is_outdated: bool,
+) -> MirrorOffsets {
+    let (log, before) = (&source.logs[index], before.map(|it| (it.state, it.offsets_of(index as i32))));
+    // A source that has lost records may have diverged anywhere.
+    let common_end = fork.ends.get(index).copied().filter(|end| *end <= log.end).unwrap_or(0);
+    let start = before.map_or(0, |(_, it)| it.start.min(common_end));
+    MirrorOffsets {
+        start,
+        source_start: source.promoted_starts.get(index).copied().unwrap_or(0),
+        needed_from: if is_outdated || log.start > common_end { -1 } else { log.first_wanted.max(start) },
+        common_end,
+        old_end: before.filter(|(state, _)| state.is_rewinding()).map_or(0, |(_, it)| it.old_end),
+        new_end: 0,
+    }
+}
+
+/// `None` unless the topic is compacted.
+fn tombstone_retention_ms(source: &SourceTopic) -> Option<i64> {
+    let setting = |key: &str| source.configs.iter().find(|it| it.key == key).map(|it| &*it.value);
+    setting(topic::CLEANUP_POLICY.name()).filter(|policy| policy.contains("compact"))?;
+    let retention = setting(topic::DELETE_RETENTION_MS.name()).and_then(|ms| ms.parse().ok());
+    retention.or(topic::DELETE_RETENTION_MS.default_value())
+}

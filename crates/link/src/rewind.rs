@@ -1,0 +1,90 @@
+//! A broker's part in a rewind: it reads the source for the controller's decision, and the link
+//! coordinator lowers the group offsets. The leaders truncate their logs in `leader`.
+
+use std::collections::BTreeSet;
+
+use raftsman_metadata::{LinkState, MetadataImage, NoteKind, features};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkSync, MirrorUpdate};
+use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, RewoundTopic};
+use raftsman_protocol::messages::describe_links::LinkNote;
+use raftsman_types::{ErrorCode, TopicId};
+
+use crate::rules::note;
+use crate::rules::positions::{first_unexpired, may_rewind};
+use crate::running::{LinkHost, RunningLink};
+use crate::source::Source;
+
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// Adds the source's topics to a `rewind` request, with their offsets and their history.
+pub(crate) async fn prepare(host: &LinkHost, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, String> {
+    let (image, mut notes) = (host.image(), Vec::new());
+    features::check_link_option(&image, "rewind")?;
+    // The controller has the error for an unknown link.
+    let Some(link) = image.links.get(&*request.name) else { return Ok(notes) };
+    let source = Source::connect(host, &request.name, &link.settings).await?;
+    let mut mirrored: Vec<_> = image.mirrors_of(link.id).iter().map(|(topic, _)| Str::copy_from(&topic.name)).collect();
+    mirrored.retain(|name| !source.selection.excludes_topic(name) || request.topics.contains(name));
+    let mut survey = source.survey(&mirrored, &mut notes).await?;
+    let is_selected = |name: &Str| request.topics.is_empty() || request.topics.contains(name);
+    survey.topics.retain(|name, _| is_selected(name));
+    notes.retain(|note| is_selected(&note.subject) && note.kind != NoteKind::Setting.name());
+    if let Some(unreadable) = notes.first() {
+        return Err(format!("cannot read the source topic {}: {}", unreadable.subject, unreadable.message));
+    }
+    if let Some(name) = request.topics.iter().find(|name| !survey.topics.contains_key(*name)) {
+        return Err(format!("the source has no topic {name} that the link selects"));
+    }
+    // Without the source's history, a rewind could truncate records that both clusters have.
+    source.add_promotions(&image, &mut survey, &mut notes).await?;
+    let mut diverged: Vec<_> = survey.topics.values_mut().filter(|it| may_rewind(&image, &it.name)).collect();
+    let now = host.replicas.wall_time();
+    source.add_logs(&mut diverged, &|topic| first_unexpired(topic, now)).await?;
+    let topics = survey.topics.into_values().collect();
+    request.sync = LinkSync { source_cluster_id: survey.cluster_id, topics, ..Default::default() };
+    Ok(notes)
+}
+
+/// Removes the updates that would end a rewind while a group's offset is beyond the truncation. Such
+/// a group would skip the source's records.
+pub(crate) async fn lower_offsets(link: &RunningLink, image: &MetadataImage, updates: &mut Vec<MirrorUpdate>) {
+    let ends_rewind = |update: &MirrorUpdate| {
+        let mirror = image.mirrors.get(&TopicId(update.topic_id));
+        mirror.is_some_and(|it| it.state == LinkState::Truncating) && update.state == LinkState::Following.code()
+    };
+    let topic = |it: &MirrorUpdate| RewoundTopic { topic_id: it.topic_id, mirror_epoch: it.mirror_epoch };
+    let rewound: Vec<_> = updates.iter().filter(|it| ends_rewind(it)).map(topic).collect();
+    let waits = match rewound.is_empty() {
+        true => Vec::new(),
+        false => ask_coordinators(&link.host, image, rewound).await.unwrap_or_else(|why| {
+            vec![note(NoteKind::Waiting, "", &format!("The group offsets cannot be rewound yet: {why}."))]
+        }),
+    };
+    updates.retain(|update| waits.is_empty() || !ends_rewind(update));
+    *link.rewind_notes.lock() = waits;
+}
+
+/// Returns a note for each group whose members keep it from being rewound.
+async fn ask_coordinators(
+    host: &LinkHost,
+    image: &MetadataImage,
+    rewound: Vec<RewoundTopic>,
+) -> Result<Vec<LinkNote>, String> {
+    let leaders = |image: &MetadataImage| {
+        let partitions = image.topic_by_name(OFFSETS_TOPIC).into_iter().flat_map(|it| it.partitions.values());
+        Vec::from_iter(partitions.map(|it| (it.leader, it.leader_epoch)))
+    };
+    let (before, mut notes) = (leaders(image), Vec::new());
+    let request = CommitLinkOffsetsRequest { sender: host.node_id.0, rewound, ..Default::default() };
+    for leader in BTreeSet::from_iter(before.iter().map(|(leader, _)| *leader)) {
+        let broker = leader.ok_or_else(|| format!("a partition of {OFFSETS_TOPIC} has no leader"))?;
+        let response = host.cluster.commit(broker, request.clone()).await?;
+        if let Some(code) = response.group_errors.first() {
+            return Err(format!("broker {broker} responded with {}", ErrorCode::from_code(*code)));
+        }
+        let message = "The group has members that have consumed the diverged records. Stop these members.";
+        notes.extend(response.waiting_groups.iter().map(|id| note(NoteKind::RewindingGroup, id, message)));
+    }
+    if leaders(&host.image()) == before { Ok(notes) } else { Err("a group coordinator has moved".to_owned()) }
+}

@@ -1,0 +1,231 @@
+//! Keeps a link's secrets out of the metadata log, by encryption or by references to config providers.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use raftsman_config::resolve_placeholders;
+use raftsman_metadata::{MetadataImage, NoteKind, SourceProperties, features};
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkProperty};
+use raftsman_protocol::messages::describe_links::LinkNote;
+use raftsman_settings::node::{LINK_CONFIG_DIR, LINK_CREDENTIALS_KEY, LINK_CREDENTIALS_OLD_KEY, SASL_JAAS_CONFIG};
+use raftsman_settings::syntax::{Placeholder, jaas};
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce};
+use ring::hkdf::{HKDF_SHA256, Salt};
+use ring::rand::{SecureRandom, SystemRandom};
+
+use crate::rules::note;
+
+const REFERENCES: &str = SourceProperties::REFERENCES;
+
+/// The only property of an encrypted link: the nonce and the AES-256-GCM ciphertext, in Base64.
+const ENCRYPTED: &str = "raftsman.encrypted";
+
+/// The key is derived without stretching, so the secret has to be long.
+const SECRET_CHARS_MIN: usize = 32;
+
+/// A reference to any other variable could send a broker's own secrets to the source.
+const VARIABLE_PREFIX: &str = "LINK_";
+
+/// The broker settings with which links protect and find their credentials.
+#[derive(Clone, Default)]
+pub struct CredentialSettings {
+    /// `link.config.dir`.
+    pub config_dir: Option<PathBuf>,
+    /// `link.credentials.key`.
+    pub key: Option<String>,
+    /// `link.credentials.old.key`.
+    pub old_key: Option<String>,
+}
+
+impl CredentialSettings {
+    /// Encrypts the properties of a `create` request. Without a key, returns a warning about their secrets.
+    pub(crate) fn protect(
+        &self,
+        image: &MetadataImage,
+        request: &mut AlterLinkRequest,
+    ) -> Result<Option<LinkNote>, String> {
+        let name = &*request.name;
+        let properties: BTreeMap<_, _> =
+            request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect();
+        if properties.contains_key(REFERENCES) {
+            features::check_link_option(image, "references to config providers")?;
+        }
+        let secrets = secret_keys(&properties).join(", ");
+        if secrets.is_empty() {
+            return Ok(None);
+        }
+        let Some(secret) = &self.key else {
+            let message = format!(
+                "The credentials in {secrets} are stored unencrypted in this cluster's metadata log. Set \
+                 {LINK_CREDENTIALS_KEY} on all brokers, or use a reference that the brokers resolve, such as \
+                 ${{env:{VARIABLE_PREFIX}PASSWORD}}. Then run `create` again."
+            );
+            return Ok(Some(note(NoteKind::Credentials, "", &message)));
+        };
+        features::check_link_option(image, LINK_CREDENTIALS_KEY.name())?;
+        if secret.chars().count() < SECRET_CHARS_MIN {
+            return Err(format!(
+                "{LINK_CREDENTIALS_KEY} needs at least {SECRET_CHARS_MIN} characters: use `openssl rand -base64 32`"
+            ));
+        }
+        // A new nonce would make an unchanged link look changed.
+        let stored = image.links.get(name).and_then(|link| link.settings.properties.0.get(ENCRYPTED));
+        let value = match stored.filter(|stored| decrypt(secret, name, stored).as_ref() == Some(&properties)) {
+            Some(stored) => stored.clone(),
+            None => encrypt(secret, name, &properties).ok_or("cannot encrypt the credentials")?,
+        };
+        request.properties = vec![LinkProperty { key: ENCRYPTED.into(), value: value.into() }];
+        Ok(None)
+    }
+
+    /// Decrypts stored properties, and resolves their references. Reads files, and so blocks.
+    pub(super) fn open(&self, link: &str, stored: &SourceProperties) -> Result<SourceProperties, String> {
+        let undecryptable = || {
+            format!(
+                "this broker cannot decrypt the link's credentials: set {LINK_CREDENTIALS_KEY} or \
+                 {LINK_CREDENTIALS_OLD_KEY} to the key that encrypted them, or run `raftsman link create` again"
+            )
+        };
+        let mut properties = match stored.0.get(ENCRYPTED) {
+            None => stored.0.clone(),
+            Some(text) => {
+                let mut secrets = self.key.iter().chain(&self.old_key);
+                secrets.find_map(|secret| decrypt(secret, link, text)).ok_or_else(undecryptable)?
+            }
+        };
+        if properties.remove(REFERENCES).is_some() {
+            self.resolve(&mut properties)?;
+        }
+        Ok(SourceProperties(properties))
+    }
+
+    fn resolve(&self, properties: &mut BTreeMap<String, String>) -> Result<(), String> {
+        let mut providers = vec![("env", "EnvVar", "allowlist.pattern", format!("{VARIABLE_PREFIX}.*"))];
+        if let Some(dir) = self.config_dir.as_ref().filter(|dir| !dir.as_os_str().is_empty()) {
+            let dir = std::path::absolute(dir).map_err(|error| format!("{LINK_CONFIG_DIR}: {error}"))?;
+            let files = [("file", "File"), ("dir", "Directory"), ("directory", "Directory")];
+            providers.extend(files.map(|(name, class)| (name, class, "allowed.paths", dir.display().to_string())));
+        }
+        let names = Vec::from_iter(providers.iter().map(|(name, ..)| *name)).join(",");
+        properties.insert("config.providers".to_owned(), names);
+        for (name, class, parameter, allowed) in providers {
+            properties.insert(format!("config.providers.{name}.class"), format!("{class}ConfigProvider"));
+            properties.insert(format!("config.providers.{name}.param.{parameter}"), allowed);
+        }
+        resolve_placeholders(properties).map_err(|why| {
+            format!(
+                "{why}. Brokers resolve references only to variables named {VARIABLE_PREFIX}*, and to files below \
+                 {LINK_CONFIG_DIR}"
+            )
+        })?;
+        properties.retain(|key, _| !key.starts_with("config.providers"));
+        Ok(())
+    }
+}
+
+/// The properties that contain a secret, and not only a reference to one.
+fn secret_keys(properties: &BTreeMap<String, String>) -> Vec<&str> {
+    let is_reference = |value: &str| {
+        properties.contains_key(REFERENCES) && Placeholder::find(value).is_some_and(|it| it.range == (0..value.len()))
+    };
+    let is_secret = |key: &str, value: &str| {
+        let key = key.to_ascii_lowercase();
+        let is_sensitive = ["password", "secret", "passphrase", "keystore.key"].iter().any(|it| key.ends_with(it));
+        is_sensitive && !value.is_empty() && !is_reference(value)
+    };
+    let has_secret = |key: &str, value: &str| match jaas::parse(value) {
+        _ if key != SASL_JAAS_CONFIG.name() || is_reference(value) => is_secret(key, value),
+        Ok(modules) => modules.iter().flat_map(|it| &it.options).any(|(key, value)| is_secret(key, value)),
+        Err(_) => true,
+    };
+    properties.iter().filter(|(key, value)| has_secret(key, value)).map(|(key, _)| key.as_str()).collect()
+}
+
+fn derive_key(secret: &str) -> Option<LessSafeKey> {
+    let material = Salt::new(HKDF_SHA256, ENCRYPTED.as_bytes()).extract(secret.as_bytes());
+    Some(LessSafeKey::new(material.expand(&[], &AES_256_GCM).ok()?.into()))
+}
+
+/// The link's name is authenticated, so that the ciphertext is of no use to another link.
+fn encrypt(secret: &str, link: &str, properties: &BTreeMap<String, String>) -> Option<String> {
+    let (mut nonce, mut bytes) = ([0; NONCE_LEN], serde_json::to_vec(properties).ok()?);
+    SystemRandom::new().fill(&mut nonce).ok()?;
+    derive_key(secret)?
+        .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(link), &mut bytes)
+        .ok()?;
+    Some(BASE64_STANDARD.encode([&nonce[..], &bytes].concat()))
+}
+
+fn decrypt(secret: &str, link: &str, text: &str) -> Option<BTreeMap<String, String>> {
+    let mut bytes = BASE64_STANDARD.decode(text).ok()?;
+    let (nonce, ciphertext) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
+    let nonce = Nonce::assume_unique_for_key(*nonce);
+    serde_json::from_slice(derive_key(secret)?.open_in_place(nonce, Aad::from(link), ciphertext).ok()?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn properties(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
+        pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
+    }
+
+    #[test]
+    fn only_the_same_key_and_link_decrypt() {
+        let clear = properties(&[("ssl.keystore.key", "private")]);
+        let text = encrypt("first", "east", &clear).unwrap();
+        assert_ne!(encrypt("first", "east", &clear).unwrap(), text);
+        let open = |key: &str, old_key: &str, link: &str, text: &str| {
+            let settings =
+                CredentialSettings { config_dir: None, key: Some(key.into()), old_key: Some(old_key.into()) };
+            settings.open(link, &SourceProperties(properties(&[(ENCRYPTED, text)]))).map(|it| it.0)
+        };
+        assert_eq!(open("first", "other", "east", &text), Ok(clear.clone()));
+        assert_eq!(open("second", "first", "east", &text), Ok(clear));
+        for (key, link, text) in [("second", "east", &*text), ("first", "west", &text), ("first", "east", &text[4..])] {
+            assert!(open(key, "other", link, text).unwrap_err().contains("link.credentials.key"));
+        }
+    }
+
+    #[test]
+    fn a_secret_is_a_sensitive_value_that_is_not_wholly_a_reference() {
+        for (key, value, is_secret) in [
+            ("sasl.jaas.config", "PlainLoginModule required username=\"a\" password=\"b\";", true),
+            ("sasl.jaas.config", "OAuthBearerLoginModule required clientId=\"a\" clientSecret=\"b\";", true),
+            ("sasl.jaas.config", "PlainLoginModule required username=\"a\" password=\"${env:LINK_B}\";", false),
+            ("sasl.jaas.config", "PlainLoginModule required username=\"${env:LINK_A}\" password=\"b\";", true),
+            ("sasl.jaas.config", "${dir:/links:jaas}", false),
+            ("sasl.oauthbearer.client.credentials.client.secret", "b", true),
+            ("ssl.keystore.key", "private", true),
+            ("ssl.key.password", "half${env:LINK_B}", true),
+            ("ssl.truststore.certificates", "public", false),
+        ] {
+            let properties = properties(&[(key, value), (REFERENCES, "true")]);
+            assert_eq!(!secret_keys(&properties).is_empty(), is_secret, "{key}={value}");
+        }
+    }
+
+    #[test]
+    fn references_reach_only_what_is_meant_for_links() {
+        let root = tempfile::tempdir().unwrap();
+        let allowed = root.path().join("links");
+        std::fs::create_dir(&allowed).unwrap();
+        for dir in [root.path(), &allowed] {
+            std::fs::write(dir.join("secret"), "password=b\n").unwrap();
+        }
+        let open = |reference: &str, config_dir: Option<&PathBuf>| {
+            let value = reference.replace("ROOT", &root.path().display().to_string());
+            let stored = SourceProperties(properties(&[("ssl.key.password", &value), (REFERENCES, "true")]));
+            CredentialSettings { config_dir: config_dir.cloned(), ..Default::default() }.open("east", &stored)
+        };
+        let inside = "${file:ROOT/links/secret:password}";
+        assert_eq!(open(inside, Some(&allowed)).unwrap().0, properties(&[("ssl.key.password", "b")]));
+        assert!(open(inside, None).is_err());
+        for outside in ["${file:ROOT/secret:password}", "${dir:ROOT/links/..:secret}", "${env:PATH}"] {
+            assert!(open(outside, Some(&allowed)).unwrap_err().contains("does not allow"), "{outside}");
+        }
+    }
+}

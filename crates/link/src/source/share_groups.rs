@@ -1,0 +1,96 @@
+//! Finds out where a share group continues.
+//!
+//! The start offset that Kafka stores trails the last acknowledgement. The lag does not (KIP-1226), but
+//! it only counts the acknowledged records. The share coordinator knows which ones they are.
+
+use std::time::Duration;
+
+use raftsman_client::{Lane, OffsetAt};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
+use raftsman_protocol::messages::read_share_group_state::{
+    PartitionData, PartitionResult, ReadShareGroupStateRequest, ReadStateData,
+};
+use raftsman_types::{ErrorCode, Offset, TopicPartition};
+use tokio::time::timeout;
+
+use super::{Source, SourceOffset, failed, source_error};
+
+const FIND_COORDINATOR_VERSION: i16 = 6;
+const SHARE_KEY_TYPE: i8 = 2;
+
+/// The delivery states `Acknowledged` and `Archived`.
+const FINISHED: [i8; 2] = [2, 4];
+
+/// A partition without a leader must not delay the rest of a round for longer.
+const LIST_OFFSETS_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl Source {
+    /// The group's start offsets, and how many later records it has acknowledged.
+    pub(super) async fn start_offsets(
+        &self,
+        group: &Str,
+        has_members: bool,
+    ) -> Result<(Vec<SourceOffset>, i64), String> {
+        let mut stored = self.client.share_offsets(group).await.map_err(failed)?;
+        let is_copied = |topic: &str| self.selection.has_topic(topic) && !self.selection.excludes_topic(topic);
+        stored.retain(|at, it| it.start.is_some() && it.lag.is_some() && is_copied(&at.topic));
+        // A lag of 0 proves something only about a log end that was read before it.
+        let ends = timeout(LIST_OFFSETS_TIMEOUT, self.offsets(stored.into_keys().collect(), OffsetAt::Latest)).await;
+        let ends = ends.map_err(|_| "the source did not report the ends of the group's partitions")??;
+        let (mut offsets, mut redelivered) = (Vec::new(), 0);
+        for (at, stored) in self.client.share_offsets(group).await.map_err(failed)? {
+            let Some(mut start) = stored.start else { continue };
+            if let Some((lag, end)) = stored.lag.zip(ends.get(&at).copied()).filter(|(lag, end)| start + lag < *end) {
+                if lag == 0 {
+                    start = end;
+                } else if let Some(epoch) = stored.leader_epoch.filter(|_| !has_members) {
+                    start = self.share_state(group, &at, epoch).await?.map_or(start, first_unfinished);
+                }
+                redelivered += (end - start - lag).max(0);
+            }
+            let (topic, partition) = (at.topic.into(), at.partition);
+            offsets.push(SourceOffset { topic, partition, offset: Some(start), metadata: None });
+        }
+        Ok((offsets, redelivered))
+    }
+
+    /// `None` unless the link's user has ClusterAction. With the stored `leader_epoch`, the request changes nothing.
+    async fn share_state(
+        &self,
+        group: &Str,
+        at: &TopicPartition,
+        leader_epoch: i32,
+    ) -> Result<Option<PartitionResult>, String> {
+        let metadata = self.metadata(Some(vec![Str::copy_from(&at.topic)]), false).await?;
+        let Some(topic_id) = metadata.topics.first().map(|topic| topic.topic_id) else { return Ok(None) };
+        let coordinator_keys = vec![format!("{group}:{topic_id}:{}", at.partition).into()];
+        let request = FindCoordinatorRequest { key_type: SHARE_KEY_TYPE, coordinator_keys, ..Default::default() };
+        let connection = self.client.any_connection().await.map_err(failed)?;
+        let found = connection.request(&request, FIND_COORDINATOR_VERSION).await.map_err(failed)?.coordinators.pop();
+        let Some(coordinator) = found.filter(|it| it.error_code != ErrorCode::ClusterAuthorizationFailed.code()) else {
+            return Ok(None);
+        };
+        if coordinator.error_code != 0 {
+            return Err(source_error(coordinator.error_code));
+        }
+        let partitions = vec![PartitionData { partition: at.partition, leader_epoch }];
+        let request = ReadShareGroupStateRequest {
+            group_id: group.clone(),
+            topics: vec![ReadStateData { topic_id, partitions }],
+        };
+        let connection = self.client.connection(coordinator.node_id, Lane::Ordinary).await.map_err(failed)?;
+        let results = connection.request(&request, 0).await.map_err(failed)?.results;
+        // The stored start offset is a safe substitute, and a note reports the difference.
+        Ok(results.into_iter().flat_map(|topic| topic.partitions).find(|it| it.error_code == 0 && it.start_offset >= 0))
+    }
+}
+
+fn first_unfinished(mut state: PartitionResult) -> Offset {
+    state.state_batches.sort_by_key(|batch| batch.first_offset);
+    let finished = state.state_batches.iter().filter(|batch| FINISHED.contains(&batch.delivery_state));
+    finished.fold(
+        state.start_offset,
+        |start, it| if it.first_offset <= start { start.max(it.last_offset + 1) } else { start },
+    )
+}

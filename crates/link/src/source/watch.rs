@@ -1,0 +1,45 @@
+//! Reads what the link's account needs to know about topics that the link does not copy.
+
+use std::time::Duration;
+
+use raftsman_client::OffsetAt;
+use raftsman_protocol::messages::alter_link::SourceTopic;
+use raftsman_protocol::messages::describe_links::DescribedLink;
+use raftsman_types::{ErrorCode, TopicPartition};
+
+use super::{Source, failed};
+use crate::rules::account::SourceEnds;
+
+/// A partition without a leader must not delay the rest of a round for longer.
+const LIST_OFFSETS_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl Source {
+    /// The result lacks the topics if their leaders do not respond in time.
+    pub async fn high_watermarks(&self, topics: Vec<&SourceTopic>) -> SourceEnds {
+        let mut partitions = Vec::new();
+        for topic in topics {
+            let name = std::sync::Arc::<str>::from(&*topic.name);
+            partitions.extend((0..topic.partitions).map(|partition| TopicPartition { topic: name.clone(), partition }));
+        }
+        let listed = tokio::time::timeout(LIST_OFFSETS_TIMEOUT, self.client.list_offsets(partitions, OffsetAt::Latest));
+        let mut ends = SourceEnds::new();
+        for (at, listed) in listed.await.unwrap_or_default() {
+            let end =
+                listed.map_err(failed).and_then(|it| it.ok_or_else(|| "a partition has no end offset".to_owned()));
+            match (ends.entry(at.topic.to_string().into()).or_insert(Ok(Vec::new())), end) {
+                (Ok(known), Ok(end)) => known.push(end.offset),
+                (topic, Err(error)) => *topic = Err(error),
+                (Err(_), Ok(_)) => {}
+            }
+        }
+        ends
+    }
+
+    /// The source's own links. None are known if it is not Raftsman, or does not show them to the link's user.
+    pub async fn links(&self) -> Result<Vec<DescribedLink>, String> {
+        self.client.describe_links(None).await.or_else(|error| match error.code() {
+            Some(ErrorCode::UnsupportedVersion | ErrorCode::ClusterAuthorizationFailed) => Ok(Vec::new()),
+            _ => Err(failed(error)),
+        })
+    }
+}
