@@ -93,13 +93,13 @@ pub(super) fn plan(
     let replication_factor = known.partitions.values().next().map_or(1, |partition| remaining(partition).len());
     check_limits(added, replication_factor, *room)?;
     let Some(assignments) = &topic.assignments else {
-        let mut placement = Placement::new(image, rng);
+        let mut placement = Placement::new(image);
         if let Some(problem) = placement.problem(replication_factor) {
             return Err(refusal(ErrorCode::InvalidReplicationFactor, problem));
         }
         known.partitions.values().for_each(|partition| placement.count(&partition.replicas));
         *room -= added;
-        return Ok((known.clone(), (0..added).map(|_| placement.place(replication_factor)).collect()));
+        return Ok((known.clone(), (0..added).map(|_| placement.place(replication_factor, rng)).collect()));
     };
     if assignments.len() != added {
         let message = format!(

@@ -297,12 +297,12 @@ fn place(
         }
         factor => i32::from(factor),
     };
-    let mut placement = Placement::new(image, rng);
+    let mut placement = Placement::new(image);
     if let Some(problem) = placement.problem(replication_factor as usize) {
         return Err(refusal(ErrorCode::InvalidReplicationFactor, problem));
     }
     check_limits(partition_count as usize, replication_factor as usize, room)?;
-    Ok((0..partition_count).map(|_| placement.place(replication_factor as usize)).collect())
+    Ok((0..partition_count).map(|_| placement.place(replication_factor as usize, rng)).collect())
 }
 
 fn manual_assignment(

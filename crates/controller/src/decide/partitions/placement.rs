@@ -1,6 +1,7 @@
 //! Chooses the brokers of a new partition's replicas: spread over racks (KIP-36) and brokers,
 //! otherwise random.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -19,15 +20,15 @@ struct Candidate {
     active: bool,
     leaders: u32,
     replicas: u32,
-    /// A random number that decides between equal candidates. Drawn once, so that the partitions of
-    /// a topic follow the same random order.
+    /// A random number that decides between equal candidates. It is drawn for each partition, so that
+    /// a broker shares its partitions with many others, which divide its load when it fails.
     tiebreaker: u64,
 }
 
 impl Placement {
     /// Considers all registered brokers but cordoned ones. Those that cannot lead now get replicas
     /// only if there are not enough others.
-    pub fn new(image: &MetadataImage, rng: &mut impl Rng) -> Placement {
+    pub fn new(image: &MetadataImage) -> Placement {
         let candidates = image
             .brokers
             .values()
@@ -39,7 +40,7 @@ impl Placement {
                 active: broker.state == BrokerState::Unfenced,
                 leaders: 0,
                 replicas: 0,
-                tiebreaker: rng.next_u64(),
+                tiebreaker: 0,
             })
             .collect();
         Placement { candidates }
@@ -73,7 +74,8 @@ impl Placement {
 
     /// The replicas of the next partition, the preferred leader first. There are fewer than asked
     /// for only if [`problem`](Placement::problem) reports one.
-    pub fn place(&mut self, replication_factor: usize) -> Vec<BrokerId> {
+    pub fn place(&mut self, replication_factor: usize, rng: &mut impl Rng) -> Vec<BrokerId> {
+        self.candidates.iter_mut().for_each(|candidate| candidate.tiebreaker = rng.next_u64());
         let mut replicas: Vec<BrokerId> = Vec::with_capacity(replication_factor.min(self.candidates.len()));
         let mut racks: BTreeMap<Option<Arc<str>>, u32> = BTreeMap::new();
         while replicas.len() < replication_factor {
@@ -82,7 +84,8 @@ impl Placement {
             let best = free.min_by_key(|c| {
                 let in_rack = racks.get(&c.rack).copied().unwrap_or(0);
                 let leaders = if is_leader { c.leaders } else { 0 };
-                (!c.active, in_rack, leaders, c.replicas, c.tiebreaker)
+                // A broker with fewer leaders gets another replica soon, as a leader.
+                (!c.active, in_rack, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
             });
             let Some(best) = best else { break };
             best.replicas += 1;
@@ -129,9 +132,9 @@ mod tests {
     }
 
     fn place(image: &MetadataImage, partitions: usize, factor: usize, seed: u64) -> Vec<Vec<BrokerId>> {
-        let mut placement = Placement::new(image, &mut StdRng::seed_from_u64(seed));
+        let (mut placement, mut rng) = (Placement::new(image), StdRng::seed_from_u64(seed));
         assert_eq!(placement.problem(factor), None);
-        (0..partitions).map(|_| placement.place(factor)).collect()
+        (0..partitions).map(|_| placement.place(factor, &mut rng)).collect()
     }
 
     fn spread(counts: &BTreeMap<BrokerId, usize>) -> usize {
@@ -167,6 +170,20 @@ mod tests {
     }
 
     #[test]
+    fn a_broker_shares_its_partitions_with_most_of_the_others() {
+        let racks = ["a", "b", "c"].map(|name| (Some(name), BrokerState::Unfenced));
+        for seed in 0..20 {
+            let partitions = place(&image(&racks.repeat(4)), 120, 3, seed);
+            for id in (1..=12).map(BrokerId) {
+                let led = partitions.iter().filter(|replicas| replicas[0] == id);
+                let successors: BTreeSet<_> = led.map(|replicas| replicas[1]).collect();
+                let partners: BTreeSet<_> = partitions.iter().filter(|it| it.contains(&id)).flatten().collect();
+                assert!(partners.len() > 6 && successors.len() > 2, "{id}: {partners:?}, {successors:?}");
+            }
+        }
+    }
+
+    #[test]
     fn ties_are_broken_at_random() {
         let image = image(&[(None, BrokerState::Unfenced); 3]);
         let firsts: BTreeSet<BrokerId> = (0..50).map(|seed| place(&image, 1, 1, seed)[0][0]).collect();
@@ -194,7 +211,7 @@ mod tests {
         };
         cordon(&mut image, "*");
         assert!(place(&image, 6, 2, 1).iter().all(|replicas| !replicas.contains(&BrokerId(2))));
-        let problem = Placement::new(&image, &mut StdRng::seed_from_u64(1)).problem(3);
+        let problem = Placement::new(&image).problem(3);
         assert!(problem.is_some_and(|problem| problem.contains("only 2 broker(s)")));
         cordon(&mut image, "");
         assert!(place(&image, 6, 2, 1).iter().any(|replicas| replicas.contains(&BrokerId(2))));
@@ -202,8 +219,7 @@ mod tests {
 
     #[test]
     fn what_cannot_be_placed_is_said_in_kafkas_words() {
-        let mut rng = StdRng::seed_from_u64(1);
-        let few = Placement::new(&image(&[(None, BrokerState::Unfenced)]), &mut rng);
+        let few = Placement::new(&image(&[(None, BrokerState::Unfenced)]));
         assert_eq!(
             few.problem(2).as_deref(),
             Some(
@@ -211,7 +227,7 @@ mod tests {
                  only 1 broker(s) are registered or some brokers have all their log directories cordoned."
             )
         );
-        let fenced = Placement::new(&image(&[(None, BrokerState::Fenced)]), &mut rng);
+        let fenced = Placement::new(&image(&[(None, BrokerState::Fenced)]));
         assert_eq!(
             fenced.problem(1).as_deref(),
             Some(
