@@ -1,8 +1,11 @@
 //! Consumer lag.
 
+use std::collections::HashMap;
+
 use raftsman_protocol::Str;
 use raftsman_replica::ConsumerLag;
 use raftsman_types::{Offset, TopicId, TopicIdPartition};
+use rand::seq::SliceRandom;
 
 use crate::api::BrokerState;
 
@@ -40,8 +43,51 @@ pub async fn of_groups(state: &BrokerState) -> Vec<GroupLag> {
             unread: None,
         });
     }
-    for (lag, unread) in lags.iter_mut().zip(state.replicas.consumer_lag(positions).await) {
-        lag.unread = unread;
+    let order = lookup_order(&lags);
+    let unread = state.replicas.consumer_lag(order.iter().map(|index| positions[*index]).collect()).await;
+    for (index, unread) in order.into_iter().zip(unread) {
+        lags[index].unread = unread;
     }
     lags
+}
+
+/// The time for timestamp lookups is limited. So each topic of each group gets one lookup before any
+/// gets a second, and the partitions that come too late are different ones in each request.
+fn lookup_order(lags: &[GroupLag]) -> Vec<usize> {
+    let mut order = Vec::from_iter((0..lags.len()).map(|index| (0, index)));
+    order.shuffle(&mut rand::rng());
+    let mut lookups = HashMap::<_, usize>::new();
+    for (round, index) in &mut order {
+        let count = lookups.entry((&lags[*index].group, &lags[*index].topic)).or_default();
+        *count += 1;
+        *round = *count;
+    }
+    order.sort_by_key(|(round, _)| *round);
+    order.into_iter().map(|(_, index)| index).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_group_is_among_the_first_lookups_and_its_partitions_take_turns() {
+        let lag = |index: i32| GroupLag {
+            group: Str::from(format!("g{}", index / 5)),
+            topic: Str::from("t"),
+            partition: index % 5,
+            committed: 0,
+            unread: None,
+        };
+        let (lags, mut looked_up) = (Vec::from_iter((0..50).map(lag)), BTreeSet::new());
+        for _ in 0..300 {
+            let order = lookup_order(&lags);
+            assert_eq!(BTreeSet::from_iter(&order).len(), 50);
+            assert_eq!(BTreeSet::from_iter(order[..10].iter().map(|index| index / 5)).len(), 10);
+            looked_up.extend(order.into_iter().take(10));
+        }
+        assert_eq!(looked_up.len(), 50);
+    }
 }

@@ -22,8 +22,9 @@ use crate::bookkeeping::record_times::Position;
 use crate::partition::Partition;
 use crate::publish::address_of;
 
-/// The longest time that one request spends on lookups in the logs' files.
-const FILE_LOOKUPS: Duration = Duration::from_millis(20);
+/// The longest time that one request spends on lookups in the logs' files. Positions are looked up
+/// in the order of the request. The time is well below the timeout of a broker that asks a leader.
+const FILE_LOOKUPS: Duration = Duration::from_millis(200);
 /// The longest time spent on lookups from the disk after an answer.
 const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 
