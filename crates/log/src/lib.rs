@@ -31,8 +31,8 @@
 //!   epochs.
 //!
 //! **Journal replay overwrites segment positions without reading them.** Any operation that puts
-//! other bytes there must first call [`Journal::forget`]: truncation, a reset, compaction, creating
-//! a replica, and promoting a copy. A log releases its journal entries only after an fsync of its
+//! other bytes there must first call [`Journal::forget`]: truncation, a reset, compaction, a repair,
+//! creating a replica, and promoting a copy. A log releases its journal entries only after an fsync of its
 //! own files. The recovery point covers only data that is synced in the segments.
 //!
 //! **Checkpoint files identify partitions by name and may be older than the log.** After a
@@ -90,6 +90,7 @@ mod metrics;
 mod producer;
 pub mod raw;
 mod read_buffer;
+mod repair;
 mod scanner;
 mod segment;
 pub mod sim;
@@ -101,16 +102,18 @@ pub use compaction::{
     CleanedGroup, Compaction, CompactionError, CompactionLimits, CompactionPlan, CompactionStats, Stopped, Throttler,
 };
 pub use config::LogConfig;
-pub use error::{AppendError, LogError, ReadError, StorageError};
+pub use error::{AppendError, LogError, ReadError, StorageError, segment_base_offset};
 pub use flush::FlushTicket;
 pub use fs::OpenFiles;
 pub use index::AbortedTransaction;
 pub use journal::{Journal, JournalCommit};
 pub use log::{
     AppendInfo, DeletedSegments, GroupTicket, JournalTicket, LargestTimestamp, Log, LogOpening, OpeningWork,
-    PreviousShutdown, ReadData, Recovery, SegmentScan, SegmentSpan, SegmentTime, TimestampLookup,
+    PreviousShutdown, ReadData, Recovery, SEGMENTS_PER_STEP, ScrubVerdict, SegmentScan, SegmentScrub, SegmentSpan,
+    SegmentTime, TimestampLookup,
 };
 pub use metrics::DirectoryMetrics;
 pub use producer::{ActiveProducer, TransactionMarker};
 pub use raftsman_records::TimestampType;
+pub use repair::{CopiedRange, RepairedSegment, SegmentRepair, last_salvageable_batch, salvage};
 pub use tail_cache::CacheBudget;

@@ -1,17 +1,19 @@
 use std::ops::Range;
 
 use super::plan::SegmentFacts;
+use crate::SEGMENTS_PER_STEP;
 use crate::config::LogConfig;
 
 /// Groups neighbouring segments that are merged into one. Each group fits the size limits of a
 /// segment and its index even if no record is dropped, so small remains of earlier compactions are
-/// merged over time.
+/// merged over time. A group is swapped in under the log's lock, so it has few segments.
 pub(crate) fn group_segments(segments: &[SegmentFacts], config: &LogConfig) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
     let (mut size, mut index_bytes) = (0, 0);
     for (i, segment) in segments.iter().enumerate() {
         if let Some(group) = groups.last_mut() {
-            let fits = size + segment.size <= config.segment_bytes.min(i32::MAX as u64)
+            let fits = group.end - group.start < SEGMENTS_PER_STEP
+                && size + segment.size <= config.segment_bytes.min(i32::MAX as u64)
                 && index_bytes + segment.index_bytes <= config.segment_index_bytes
                 && segment.next_base - 1 - segments[group.start].base_offset <= i64::from(i32::MAX);
             if fits {
@@ -46,6 +48,12 @@ mod tests {
         assert_eq!(groups(&segments), [(0, 2), (2, 3), (3, 4)]);
         assert_eq!(groups(&[]), []);
         assert_eq!(groups(&[fact(0, 10, 500, 99)]), [(0, 1)], "one that is larger already stays one");
+    }
+
+    #[test]
+    fn many_small_segments_are_merged_in_several_groups() {
+        let segments = Vec::from_iter((0..70).map(|i| fact(i, i + 1, 1, 0)));
+        assert_eq!(groups(&segments), [(0, 32), (32, 64), (64, 70)]);
     }
 
     #[test]

@@ -110,6 +110,7 @@ impl Log {
             groups: Vec::new(),
             transactions: Default::default(),
             stats: CompactionStats::default(),
+            postponed: None,
         }))
     }
 
@@ -172,6 +173,9 @@ impl Log {
         let Some(segment) = group.segment.take() else { return Ok(false) };
         let swapped = self.put_in_place(segment, replaced, retired, now);
         self.take_offline_on_error(swapped)?;
+        if group.needs_space {
+            self.deleted.iter_mut().for_each(|files| files.due = now);
+        }
         Ok(true)
     }
 
@@ -273,7 +277,7 @@ impl Log {
 
     /// Whether files of deleted segments wait for their removal.
     pub fn has_pending_deletions(&self) -> bool {
-        !self.deleted.is_empty()
+        !self.deleted.is_empty() || self.has_segments_below_start()
     }
 
     /// Files of deleted segments that are due for removal. Remove them without the log's lock,

@@ -6,6 +6,10 @@ use crate::compaction::CleanedFiles;
 use crate::error::{LogError, ReadError, StorageError};
 use crate::segment::Segment;
 
+/// The most segments that one call removes or replaces. Each takes several system calls, during
+/// which the log cannot be read or written.
+pub const SEGMENTS_PER_STEP: usize = 32;
+
 /// The segments that retention removed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DeletedSegments {
@@ -55,7 +59,8 @@ impl Log {
 
     /// Removes the oldest segments that exceed `retention.ms` or `retention.bytes`, but none that
     /// reaches beyond `upto`, the high watermark. If even the active segment is due, it is
-    /// rolled and removed. The caller checkpoints the new log start offset.
+    /// rolled and removed. The caller checkpoints the new log start offset, and calls again after
+    /// [`SEGMENTS_PER_STEP`] segments, because more may be due.
     ///
     /// # Errors
     /// Storage. The log goes offline, unless the error is transient: then the log start offset has
@@ -89,8 +94,10 @@ impl Log {
     }
 
     fn delete_due(&mut self, upto: Offset, now: WallTime) -> Result<DeletedSegments, StorageError> {
-        // Segments that an earlier call could not remove for lack of disk space.
         self.remove_segments_below_start(now)?;
+        if self.has_segments_below_start() {
+            return Ok(DeletedSegments::default());
+        }
         let (mut due, expired) = self.count_due(upto, now)?;
         if due == self.segments.len() {
             match self.roll(self.log_end_offset, now) {
@@ -120,7 +127,7 @@ impl Log {
         let retention_bytes = self.config.retention_bytes;
         let mut size = self.size_in_bytes();
         let (mut due, mut expired) = (0, 0);
-        for (i, segment) in self.segments.iter().enumerate() {
+        for (i, segment) in self.segments.iter().enumerate().take(SEGMENTS_PER_STEP) {
             let next_base = self.segments.get(i + 1).map_or(self.log_end_offset, |next| next.base_offset);
             let is_active = i + 1 == self.segments.len();
             if next_base > upto || (is_active && segment.size == 0) {
@@ -151,17 +158,36 @@ impl Log {
         Ok(now.0.saturating_sub(newest) > self.config.retention_ms)
     }
 
-    /// Removes the segments, except for the active one, that are completely below the log start
-    /// offset. Segments that cannot be removed for lack of disk space stay for the next call.
+    /// Whether segments below the log start offset wait for [`Log::delete_segments_below_start`].
+    pub fn has_segments_below_start(&self) -> bool {
+        self.segments.get(1).is_some_and(|second| second.base_offset <= self.log_start_offset)
+    }
+
+    /// Removes the next [`SEGMENTS_PER_STEP`] segments that stayed when the log start offset moved.
+    ///
+    /// # Errors
+    /// Storage. The log goes offline, unless the error is transient.
+    pub fn delete_segments_below_start(&mut self, now: WallTime) -> Result<(), LogError> {
+        self.check_online()?;
+        let removed = self.remove_segments_below_start(now);
+        Ok(self.take_offline_unless_transient(removed)?)
+    }
+
+    /// Removes up to [`SEGMENTS_PER_STEP`] segments, except for the active one, that are completely
+    /// below the log start offset. Segments that cannot be removed for lack of disk space stay for
+    /// the next call.
     pub(super) fn remove_segments_below_start(&mut self, now: WallTime) -> Result<(), StorageError> {
-        while self.segments.len() > 1 && self.segments[1].base_offset <= self.log_start_offset {
-            let base_offset = self.segments[0].base_offset;
+        let below = self.segments[1..].partition_point(|next| next.base_offset <= self.log_start_offset);
+        let mut removed = 0;
+        let outcome = (0..below.min(SEGMENTS_PER_STEP)).try_for_each(|i| {
+            let base_offset = self.segments[i].base_offset;
             let renamed = CleanedFiles { storage: &self.storage, base_offset }.rename("", ".deleted")?;
             self.retired(renamed.into_paths(), now);
-            self.segments.remove(0);
-            self.forget_snapshot(base_offset)?;
-        }
-        Ok(())
+            removed += 1;
+            self.forget_snapshot(base_offset)
+        });
+        self.segments.drain(..removed);
+        outcome
     }
 
     /// Removes an obsolete snapshot. On a full disk it may stay: its content is still valid, and

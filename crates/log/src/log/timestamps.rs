@@ -16,26 +16,42 @@ use crate::storage::LogStorage;
 type FoundRecord = (Offset, i64, LeaderEpoch);
 
 /// A segment as ListOffsets before Kafka 0.10.1 returns it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct SegmentTime {
     /// Its first offset, or the log start offset if that is higher.
     pub start: Offset,
-    /// When its file was last written, ms since 1970.
-    pub modified_ms: i64,
     pub is_empty: bool,
+    storage: LogStorage,
+    base_offset: Offset,
+}
+
+impl SegmentTime {
+    /// When the segment's file was last written, ms since 1970, or `None` if it was removed
+    /// meanwhile. Reads the disk, and does not need the log.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn modified_ms(&self) -> Result<Option<i64>, ReadError> {
+        let path = Segment::log_path(&self.storage, self.base_offset);
+        match self.storage.fs.modified(&path) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+            modified => Ok(Some(modified.context("read the time of", &path)?.0)),
+        }
+    }
 }
 
 impl Log {
-    /// When each segment was last written, the oldest first.
+    /// All segments, the oldest first.
     pub fn segment_times(&self) -> Result<Vec<SegmentTime>, ReadError> {
         self.check_online()?;
-        let time_of = |segment: &Segment| {
-            let path = segment.path(&self.storage);
-            let modified = self.storage.fs.modified(&path).context("read the time of", &path)?;
-            let start = segment.base_offset.max(self.log_start_offset);
-            Ok(SegmentTime { start, modified_ms: modified.0, is_empty: segment.size == 0 })
+        let time_of = |segment: &Segment| SegmentTime {
+            start: segment.base_offset.max(self.log_start_offset),
+            is_empty: segment.size == 0,
+            storage: self.storage.clone(),
+            base_offset: segment.base_offset,
         };
-        self.segments.iter().map(time_of).collect()
+        let first = self.segments[1..].partition_point(|next| next.base_offset <= self.log_start_offset);
+        Ok(self.segments[first..].iter().map(time_of).collect())
     }
 
     /// The first record whose timestamp is at least `timestamp`: offset, timestamp, leader epoch.

@@ -99,8 +99,8 @@ impl Log {
     }
 
     /// Moves the log start offset up to `offset` (DeleteRecords, or the leader's start for a
-    /// follower) and removes the segments below it. It never moves down. If the disk is too full
-    /// even for that, retention removes the segments later. The caller checkpoints the new offset.
+    /// follower) and removes the segments below it. It never moves down. If there are many, or the
+    /// disk is too full, some stay for [`Log::delete_segments_below_start`]. The caller checkpoints the new offset.
     ///
     /// # Errors
     /// `OffsetOutOfRange` after the log's end, or storage.

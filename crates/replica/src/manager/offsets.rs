@@ -102,7 +102,7 @@ impl ReplicaManager {
 
     /// Answers ListOffsets as before Kafka 0.10.1: the start offsets of segments that were last
     /// written at `timestamp` or earlier, and the log end. The latest come first, at most
-    /// `offsets_max`.
+    /// `offsets_max`. May wait for the disk.
     ///
     /// # Errors
     /// [`FetchError`].

@@ -1,10 +1,11 @@
 //! The operations that remove data because a policy says so. They are reached only through
 //! [`Cleanup`], which looks the policy up while the replica is locked.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use raftsman_log::{CleanedGroup, Compaction, CompactionLimits, DeletedSegments, LogError};
-use raftsman_types::{LeaderEpoch, WallTime};
+use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::{Availability, Partition, ReplicaState};
 use crate::settings::TopicSettings;
@@ -36,28 +37,31 @@ impl Partition {
     }
 }
 
+pub(super) fn log_retention(partition: &Partition, offsets: Range<Offset>, deleted: DeletedSegments) {
+    let DeletedSegments { segments, bytes, expired } = deleted;
+    let reason = {
+        let log = &partition.settings.read().log;
+        let local = if log.is_tiered { "local." } else { "" };
+        let by_time = (expired > 0).then(|| format!("{local}retention.ms={}", log.retention_ms));
+        let by_size = (expired < segments).then(|| format!("{local}retention.bytes={}", log.retention_bytes));
+        Vec::from_iter(by_time.into_iter().chain(by_size)).join(" and ")
+    };
+    tracing::info!(
+        partition = %partition.name(),
+        segments,
+        bytes,
+        "retention deleted offsets {offsets:?} from the disk because of {reason}"
+    );
+}
+
 impl Cleanup<'_> {
     pub fn expire_producers(self) {
         self.state.log.expire_producers(self.now);
     }
 
-    pub fn delete_old_segments(self, partition: &Partition) -> Result<(), LogError> {
-        let (upto, from) = (self.state.deletable_upto(), self.state.log.log_start_offset());
-        let DeletedSegments { segments, bytes, expired } = self.state.log.delete_old_segments(upto, self.now)?;
-        if segments > 0 {
-            let (log, to) = (&self.policy.log, self.state.log.log_start_offset());
-            let local = if log.is_tiered { "local." } else { "" };
-            let by_time = (expired > 0).then(|| format!("{local}retention.ms={}", log.retention_ms));
-            let by_size = (expired < segments).then(|| format!("{local}retention.bytes={}", log.retention_bytes));
-            let reason = Vec::from_iter(by_time.into_iter().chain(by_size)).join(" and ");
-            tracing::info!(
-                partition = %partition.name(),
-                segments,
-                bytes,
-                "retention deleted offsets {from}..{to} from the disk because of {reason}"
-            );
-        }
-        Ok(())
+    pub fn delete_old_segments(self) -> Result<DeletedSegments, LogError> {
+        let upto = self.state.deletable_upto();
+        self.state.log.delete_old_segments(upto, self.now)
     }
 
     /// Starts a compaction of the committed part of the log. `None` if there is nothing to compact.

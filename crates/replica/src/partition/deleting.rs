@@ -1,10 +1,12 @@
 use std::sync::Arc;
 
 use parking_lot::MutexGuard;
+use raftsman_log::{DeletedSegments, SEGMENTS_PER_STEP};
 use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
 
+use super::cleanup::log_retention;
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::requests::waiters::CommitOutcome;
 use crate::{DeleteRecordsError, RecordsDeleted};
@@ -64,24 +66,59 @@ impl Partition {
     /// Rolls and deletes segments as the topic's settings say, but deletes only committed records,
     /// and of a tiered topic only those that the bucket has.
     pub fn apply_retention(self: &Arc<Self>) {
+        self.delete_segments_below_start();
+        let (mut total, from) = (DeletedSegments::default(), self.local_start());
+        loop {
+            let DeletedSegments { segments, bytes, expired } = self.retention_step();
+            total.segments += segments;
+            total.bytes += bytes;
+            total.expired += expired;
+            if segments < SEGMENTS_PER_STEP {
+                break;
+            }
+        }
+        if total.segments > 0 {
+            log_retention(self, from..self.local_start(), total);
+        }
+    }
+
+    /// Deletes a few segments, and then passes the lock to a thread that waits for it.
+    fn retention_step(self: &Arc<Self>) -> DeletedSegments {
         let mut state = self.state.lock();
         if state.availability != Availability::Online || state.leader_epoch == LeaderEpoch::NONE {
-            return;
+            return DeletedSegments::default();
         }
         let start = state.log.log_start_offset();
-        let rolled = state.log.roll_if_due(self.core.wall_time()).map(drop);
+        let rolled = state.log.roll_if_due(self.core.wall_time());
         // Also done after an error: deleting segments frees the space that a new segment may have
         // lacked.
-        let deleted = self.cleanup(&mut state).map_or(Ok(()), |cleanup| cleanup.delete_old_segments(self));
-        for error in [rolled, deleted].into_iter().filter_map(Result::err) {
-            self.directory().log_failed(&self.core, &error);
+        let deleted = self.cleanup(&mut state).map(|cleanup| cleanup.delete_old_segments()).transpose();
+        for error in rolled.as_ref().err().into_iter().chain(deleted.as_ref().err()) {
+            self.directory().log_failed(&self.core, error);
         }
         self.log_start_moved(&mut state);
         if state.log.log_start_offset() != start {
             state.readers.wake();
         }
-        drop(state);
+        MutexGuard::unlock_fair(state);
         self.queue_flush();
+        deleted.ok().flatten().unwrap_or_default()
+    }
+
+    /// Deletes the segments that stayed when the log start moved far, a few at a time.
+    pub(super) fn delete_segments_below_start(self: &Arc<Self>) {
+        loop {
+            let mut state = self.state.lock_for_visit();
+            if state.availability != Availability::Online || !state.log.has_segments_below_start() {
+                return;
+            }
+            let deleted = state.log.delete_segments_below_start(self.core.wall_time());
+            MutexGuard::unlock_fair(state);
+            self.queue_flush();
+            if let Err(error) = deleted {
+                return self.directory().log_failed(&self.core, &error);
+            }
+        }
     }
 
     /// Waits until the low watermark reaches an offset. Returns the low watermark if it already

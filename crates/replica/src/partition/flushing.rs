@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use parking_lot::MutexGuard;
 use raftsman_log::{FlushTicket, GroupTicket, JournalCommit, JournalTicket, Log, LogError};
-use raftsman_replication::{FollowerEvent, LeaderEvent};
+use raftsman_replication::{Durability, FollowerEvent, LeaderEvent};
 use raftsman_types::{Offset, WallTime};
 
 use super::{Availability, Partition, ReplicaState, Role};
@@ -22,7 +22,9 @@ impl Partition {
     /// Flushes any other log soon, whatever its durability, so that recovery after a crash has
     /// little to check.
     pub fn flush_or_release(self: &Arc<Self>) {
+        self.delete_segments_below_start();
         self.remove_deleted_files();
+        self.rebuild_corrupt_index();
         let mut state = self.state.lock_for_visit();
         if state.availability != Availability::Online {
             return;
@@ -77,8 +79,8 @@ impl Partition {
     }
 
     /// Begins this log's part of a group commit in `directory`. The returned ticket covers all
-    /// records that are written so far.
-    pub fn begin_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<GroupTicket> {
+    /// records that are written so far. The flag is true if acks depend on the flush.
+    pub fn begin_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<(GroupTicket, bool)> {
         let mut state = self.state.lock();
         self.flush_queued.store(false, Ordering::Release);
         if !Arc::ptr_eq(self.directory(), directory) {
@@ -90,8 +92,8 @@ impl Partition {
         match (state.availability == Availability::Online, &state.role) {
             (false, _) => None,
             // A copy has no role, and would not be found when the journal turns.
-            (true, Role::Idle) => state.log.begin_flush().map(GroupTicket::Files),
-            (true, _) => state.log.begin_group_flush(),
+            (true, Role::Idle) => Some((GroupTicket::Files(state.log.begin_flush()?), false)),
+            (true, _) => Some((state.log.begin_group_flush()?, state.durability() == Durability::Flushed)),
         }
     }
 

@@ -207,23 +207,30 @@ impl Partition {
         self.serving_leader(&state, None)?;
         let high_watermark = state.high_watermark;
         let segments = state.log.segment_times().map_err(|error: ReadError| self.read_failed(&error))?;
-        let now = self.core.wall_time().0;
-        let mut known: Vec<(Offset, i64)> =
-            segments.iter().map(|segment| (segment.start, segment.modified_ms)).collect();
+        let mut known: Vec<Offset> = segments.iter().map(|segment| segment.start).collect();
         // The remote part counts as the beginning of the oldest segment.
-        known[0].0 = known[0].0.min(state.start());
+        known[0] = known[0].min(state.start());
         if segments.last().is_some_and(|newest| !newest.is_empty) {
-            known.push((state.log.log_end_offset(), now));
+            known.push(state.log.log_end_offset());
         }
+        drop(state);
         match timestamp {
             LATEST => {}
             EARLIEST => known.truncate(1),
             timestamp => {
-                let until = known.iter().rposition(|(_, time)| *time <= timestamp).map_or(0, |last| last + 1);
-                known.truncate(until);
+                while let Some(last) = known.len().checked_sub(1) {
+                    let written = match segments.get(last) {
+                        Some(segment) => segment.modified_ms().map_err(|error| self.read_failed(&error))?,
+                        None => Some(self.core.wall_time().0),
+                    };
+                    if written.is_some_and(|written| written <= timestamp) {
+                        break;
+                    }
+                    known.pop();
+                }
             }
         }
-        let mut offsets: Vec<Offset> = known.iter().rev().map(|(offset, _)| *offset).take(offsets_max).collect();
+        let mut offsets: Vec<Offset> = known.into_iter().rev().take(offsets_max).collect();
         // Consumers do not see records that are not committed.
         if offsets.iter().any(|offset| *offset > high_watermark) {
             offsets.retain(|offset| *offset < high_watermark);

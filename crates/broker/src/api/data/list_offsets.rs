@@ -162,7 +162,10 @@ async fn list_segments(
     let at = find(ctx, topic, asked)?;
     terms.await_commits(ctx, at, asked).await;
     let offsets_max = usize::try_from(asked.max_num_offsets).unwrap_or(0).min(OLD_STYLE_OFFSETS_MAX);
-    let listed = ctx.state.replicas.list_segment_offsets(at, asked.timestamp, offsets_max);
+    let (replicas, timestamp) = (ctx.state.replicas.clone(), asked.timestamp);
+    let listing = tokio::task::spawn_blocking(move || replicas.list_segment_offsets(at, timestamp, offsets_max));
+    // If the task does not run, the broker is stopping.
+    let listed = listing.await.map_err(|_| ErrorCode::NotLeaderOrFollower)?;
     listed.map_err(|error| as_known_in(0, error.error_code()))
 }
 

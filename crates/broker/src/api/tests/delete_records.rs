@@ -38,6 +38,27 @@ async fn records_go_and_the_low_watermark_is_told() {
     assert_eq!(codes, [(ErrorCode::OffsetOutOfRange.code(), -1), (unknown, -1), (unknown, -1)]);
 }
 
+#[tokio::test]
+async fn segments_that_one_step_cannot_remove_are_removed_later() {
+    let mut sole = SoleBroker::new(&[("segment.bytes", "1048576"), ("internal.segment.bytes", "100")]);
+    for _ in 0..200 {
+        assert_eq!(sole.produce(batch(Compression::None, &["a"]), 9).await.error_code, 0);
+    }
+    sole.committed().await;
+    let await_segments = async |sole: &SoleBroker, count: usize| {
+        let deadline = Instant::now() + std::time::Duration::from_secs(60);
+        while sole.segments() != count {
+            assert!(Instant::now() < deadline, "{} segments instead of {count}", sole.segments());
+            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+        }
+    };
+    await_segments(&sole, 200).await;
+    sole.broker.state.replicas.delete_records(super::sole::AT, 100).unwrap();
+    await_segments(&sole, 100).await;
+    sole.set(&[("retention.bytes", "1")]);
+    await_segments(&sole, 1).await;
+}
+
 /// The client's timeout is for followers, and there are none. Records that were just written can be
 /// deleted, too.
 #[tokio::test]

@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, Survival};
-use raftsman_log::{DeletedSegments, LogConfig, LogError};
+use raftsman_log::{DeletedSegments, LogConfig, LogError, SEGMENTS_PER_STEP};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::rig::{NOW, Rig, batch_at, small_segments};
@@ -14,6 +14,27 @@ fn ten_batches_a_second_apart(config: LogConfig) -> Rig {
         rig.append(batch_at(2, i, NOW.0 + i * 1_000), 0);
     }
     rig
+}
+
+#[test]
+fn many_segments_are_deleted_a_few_at_a_time() {
+    let mut rig = Rig::new(LogConfig { retention_ms: 5_000, ..small_segments() });
+    while rig.log.segment_count() < 5 * SEGMENTS_PER_STEP {
+        rig.append_batches(1, 2);
+    }
+    let (end, steps_left) = (rig.log.log_end_offset(), |rig: &Rig| rig.file_names(".log").len() / SEGMENTS_PER_STEP);
+    let deleted = rig.log.delete_old_segments(end, WallTime(i64::MAX)).expect("deleted");
+    assert_eq!((deleted.segments, steps_left(&rig)), (SEGMENTS_PER_STEP, 4));
+
+    rig.log.advance_log_start_offset(end - 2, NOW).expect("advanced");
+    assert_eq!((rig.log.log_start_offset(), steps_left(&rig), rig.all().len()), (end - 2, 3, 1));
+    rig.restart();
+    rig.log.advance_log_start_offset(end - 2, NOW).expect("as its checkpoint says");
+    assert!(rig.log.has_pending_deletions());
+    while rig.log.has_segments_below_start() {
+        rig.log.delete_segments_below_start(NOW).expect("deleted");
+    }
+    assert_eq!((rig.file_names(".log").len(), rig.all().len()), (1, 1));
 }
 
 #[test]
