@@ -23,6 +23,7 @@ mod operations;
 pub mod proxy;
 pub mod registry;
 mod schemas;
+mod slow_clients;
 mod stale_replicas;
 mod takeover;
 mod temporary;

@@ -7,6 +7,7 @@
 mod console;
 mod health;
 mod listeners;
+mod memory;
 mod metrics;
 mod passwords;
 mod platform;
@@ -19,6 +20,7 @@ mod uploads;
 pub use console::ConsoleOptions;
 pub use health::{NodeHandles, Status};
 pub use listeners::{HttpThread, serve_health};
+pub use memory::limit_memory;
 pub use metrics::Measured;
 pub use proxy::{ProxyMetrics, json as proxy_json};
 pub use router::proxy::proxy_routes;

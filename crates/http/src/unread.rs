@@ -1,12 +1,12 @@
 //! Limits the memory of responses that clients have not read yet.
 
 use bytes::Bytes;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::SemaphorePermit;
+
+use crate::memory::RESPONSES;
 
 /// The number of connections limits what smaller answers hold.
 const SMALL_BYTES: usize = 64 << 10;
-/// A permit for each byte.
-static ROOM: Semaphore = Semaphore::const_new(128 << 20);
 
 pub(crate) const NO_ROOM: &str = "too many large responses are being sent: try again";
 
@@ -26,6 +26,6 @@ pub(crate) fn admit(body: Bytes) -> Option<Bytes> {
     if body.len() <= SMALL_BYTES {
         return Some(body);
     }
-    let _room = ROOM.try_acquire_many(body.len().try_into().ok()?).ok()?;
+    let _room = RESPONSES.permits.try_acquire_many(body.len().try_into().ok()?).ok()?;
     Some(Bytes::from_owner(LargeAnswer { body, _room }))
 }

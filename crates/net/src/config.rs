@@ -10,7 +10,7 @@ pub struct NetworkConfig {
     /// `socket.request.max.bytes`: the longest frame taken.
     pub socket_request_max_bytes: usize,
     /// `queued.max.request.bytes`, but limited by default: the bytes that all requests being
-    /// received or answered may use together.
+    /// received or handled may use together. Responses have [their own budget](crate::ResponseBudget).
     pub queued_max_bytes: usize,
     /// Requests of one connection that may wait for completion at the same time.
     pub max_in_flight_requests: usize,

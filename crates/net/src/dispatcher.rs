@@ -8,10 +8,12 @@ use bytes::Bytes;
 use raftsman_protocol::Frame;
 use raftsman_types::{Caller, Principal};
 
-use crate::CloseReason;
+use crate::{CloseReason, Reservation, ResponseBudget};
 
 /// Length of the shortest request header.
 pub(crate) const HEADER_BYTES_MIN: usize = 8;
+/// The response budget of a dispatcher that serves no fetches.
+const DEFAULT_RESPONSE_BYTES: usize = 64 << 20;
 
 /// The other end of an accepted connection.
 #[derive(Debug, Clone)]
@@ -47,11 +49,14 @@ pub struct Reply {
     /// How long the connection is muted, because its client is over a quota: no further request
     /// begins.
     pub throttle: Duration,
+    /// The memory that was reserved for the response. It is held until the connection accounts for
+    /// the frame.
+    pub memory: Option<Reservation>,
 }
 
 impl From<Frame> for Reply {
     fn from(frame: Frame) -> Reply {
-        Reply { frame: Some(frame), throttle: Duration::ZERO }
+        Reply { frame: Some(frame), throttle: Duration::ZERO, memory: None }
     }
 }
 
@@ -95,6 +100,11 @@ pub trait Dispatcher: Send + Sync {
     /// It was not counted. It may ask once more after this time.
     fn admit(&self, _address: IpAddr) -> Result<(), Duration> {
         Ok(())
+    }
+
+    /// The budget for the responses of all connections. Called once, when the network threads start.
+    fn response_budget(&self) -> Arc<ResponseBudget> {
+        ResponseBudget::new(DEFAULT_RESPONSE_BYTES)
     }
 
     /// Prepares for the requests of a new connection.

@@ -5,12 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use raftsman_types::Counter;
 
+use crate::connection::byte_budget::ByteBudget;
 use crate::dispatcher::Peer;
 use crate::log_rate::SharedLogLimiter;
 
 /// What the network threads count, by listener.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct NetworkMetrics {
+    requests: Arc<ByteBudget>,
     listeners: Mutex<BTreeMap<Arc<str>, Arc<ListenerMetrics>>>,
 }
 
@@ -47,6 +49,15 @@ impl ListenerMetrics {
 }
 
 impl NetworkMetrics {
+    pub(crate) fn new(requests: Arc<ByteBudget>) -> NetworkMetrics {
+        NetworkMetrics { requests, listeners: Mutex::default() }
+    }
+
+    /// The memory that requests in progress use.
+    pub fn request_bytes(&self) -> usize {
+        self.requests.used()
+    }
+
     /// All listeners by name.
     pub fn listeners(&self) -> Vec<(Arc<str>, Arc<ListenerMetrics>)> {
         self.listeners.lock().iter().map(|(name, metrics)| (name.clone(), metrics.clone())).collect()

@@ -16,6 +16,7 @@ mod initial_controllers;
 mod kafka_clients;
 mod links;
 pub mod logging;
+mod memory;
 mod network;
 mod node_security;
 #[cfg(test)]

@@ -15,10 +15,8 @@ use raftsman_net::LimitsOfListener;
 use raftsman_settings::node;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
+use crate::memory::{budgets, memory_limit};
 use crate::platform;
-
-/// The lowest default of `queued.max.request.bytes`, on machines with little memory.
-const QUEUED_MAX_BYTES_MIN: usize = 64 << 20;
 
 /// The lowest number of segment files to keep open, even if the process may open only a few files.
 const OPEN_LOG_FILES_MIN: usize = 16;
@@ -33,18 +31,17 @@ const OPEN_FILES_LOW: usize = 1024;
 pub(crate) struct Machine {
     pub(crate) cores: usize,
     pub(crate) open_files: usize,
-    pub(crate) memory_bytes: usize,
+    pub(crate) memory_bytes: Option<usize>,
 }
 
 impl Machine {
     /// Reads the limits of the process, its control group and the machine.
     pub(crate) fn detect() -> Machine {
         let open_files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-        let data = getrlimit(Resource::Data).current.unwrap_or(u64::MAX);
         Machine {
             cores: std::thread::available_parallelism().map_or(1, usize::from),
             open_files: usize::try_from(open_files).unwrap_or(usize::MAX),
-            memory_bytes: usize::try_from(platform::memory_bytes().min(data)).unwrap_or(usize::MAX),
+            memory_bytes: memory_limit(),
         }
     }
 }
@@ -94,7 +91,7 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
             false => threads.max(2 * replica_fetchers(settings, machine)?).min(machine.cores),
         },
         socket_request_max_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
-        queued_max_bytes: queued_max_bytes(settings, machine)?,
+        queued_max_bytes: budgets(settings, machine.memory_bytes)?.requests,
         max_connections,
         brokers_room: BROKERS_ROOM.min((machine.open_files / 16).max(1)),
         max_connections_per_ip: match settings.is_given(node::MAX_CONNECTIONS_PER_IP) {
@@ -173,14 +170,6 @@ pub(crate) fn controller_listener(machine: Machine, with_broker: bool) -> Listen
     }
 }
 
-/// The memory for requests that wait to be handled: by default up to a quarter of the machine's.
-fn queued_max_bytes(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
-    let given: i64 = settings.number(node::QUEUED_MAX_REQUEST_BYTES)?;
-    let possible = (machine.memory_bytes / 4).max(QUEUED_MAX_BYTES_MIN);
-    let default = NetworkConfig::default().queued_max_bytes.min(possible);
-    Ok(usize::try_from(given).ok().filter(|bytes| *bytes > 0).unwrap_or(default))
-}
-
 /// Parses the `host:count` entries. A host name stands for all addresses that it resolves to.
 fn overrides(settings: &Settings) -> Result<HashMap<IpAddr, usize>, ConfigError> {
     let key = node::MAX_CONNECTIONS_PER_IP_OVERRIDES;
@@ -203,8 +192,8 @@ fn overrides(settings: &Settings) -> Result<HashMap<IpAddr, usize>, ConfigError>
 mod tests {
     use super::*;
 
-    const SMALL: Machine = Machine { cores: 2, open_files: 256, memory_bytes: 512 << 20 };
-    const LARGE: Machine = Machine { cores: 64, open_files: 1 << 20, memory_bytes: 1 << 40 };
+    const SMALL: Machine = Machine { cores: 2, open_files: 256, memory_bytes: Some(512 << 20) };
+    const LARGE: Machine = Machine { cores: 64, open_files: 1 << 20, memory_bytes: Some(1 << 40) };
 
     fn with(pairs: &[(&str, &str)], machine: Machine) -> Result<NetworkConfig, ConfigError> {
         let pairs: Vec<(String, String)> = pairs.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();

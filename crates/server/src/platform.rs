@@ -7,14 +7,55 @@ pub(crate) use portable::{memory_bytes, open_files_max};
 
 #[cfg(target_os = "linux")]
 mod linux {
+    use std::path::Path;
+
     use rustix::process::Rlimit;
 
     /// The memory of the machine, or of the control group if that is less.
     pub(crate) fn memory_bytes() -> u64 {
-        let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
-        let group = read("/sys/fs/cgroup/memory.max").trim().parse().unwrap_or(u64::MAX);
-        let total = kib_of(&read("/proc/meminfo"), "MemTotal:").map_or(u64::MAX, |kib| kib.saturating_mul(1024));
-        total.min(group)
+        memory_in(&|path| std::fs::read_to_string(path).unwrap_or_default())
+    }
+
+    /// `read` returns the content of a file, or nothing if the file does not exist.
+    pub(super) fn memory_in(read: &dyn Fn(&Path) -> String) -> u64 {
+        let total = kib_of(&read("/proc/meminfo".as_ref()), "MemTotal:").map(|kib| kib.saturating_mul(1024));
+        let (groups, mounts) = (read("/proc/self/cgroup".as_ref()), read("/proc/self/mountinfo".as_ref()));
+        let limits = mounts.lines().filter_map(|mount| cgroup_limit(mount, &groups, read));
+        limits.chain(total).min().unwrap_or(u64::MAX)
+    }
+
+    /// The lowest memory limit of the process's control group and its ancestors, if this line of
+    /// `mountinfo` is a cgroup file system that has one.
+    fn cgroup_limit(mount: &str, groups: &str, read: &dyn Fn(&Path) -> String) -> Option<u64> {
+        let (place, file_system) = mount.split_once(" - ")?;
+        let controller = match file_system.split(' ').collect::<Vec<_>>()[..] {
+            ["cgroup2", ..] => "",
+            ["cgroup", _, options] if options.split(',').any(|option| option == "memory") => "memory",
+            _ => return None,
+        };
+        let group = groups.lines().find_map(|line| {
+            let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
+            controllers.split(',').any(|name| name == controller).then_some(Path::new(path))
+        })?;
+        let mut fields = place.split(' ').skip(3);
+        let (root, mount_point) = (fields.next()?, Path::new(fields.next()?));
+        // A container may see only its own group, at the mount point, but under the host's name.
+        let group = group.strip_prefix(root).unwrap_or(Path::new(""));
+        let limit_of = |directory: &Path| {
+            let file = |name: &str| read(&mount_point.join(directory).join(name));
+            let limits = match controller {
+                // Above `memory.high`, the kernel throttles the process almost to a halt.
+                "" => [file("memory.max"), file("memory.high")],
+                // The second includes ancestors that are not mounted.
+                _ => {
+                    let stat = file("memory.stat");
+                    let inherited = stat.lines().find_map(|line| line.strip_prefix("hierarchical_memory_limit "));
+                    [file("memory.limit_in_bytes"), inherited.unwrap_or_default().to_owned()]
+                }
+            };
+            limits.iter().filter_map(|limit| limit.trim().parse::<u64>().ok()).min()
+        };
+        group.ancestors().filter_map(limit_of).min()
     }
 
     fn kib_of(meminfo: &str, name: &str) -> Option<u64> {
@@ -55,6 +96,38 @@ mod tests {
     #[test]
     fn the_portable_fallback_finds_the_memory_of_the_machine() {
         assert!((memory_bytes()..u64::MAX).contains(&portable::memory_bytes()));
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn the_lowest_limit_of_the_control_group_and_its_ancestors_applies() {
+        let memory = |groups: &str, mounts: &str, files: &[(&str, &str)]| {
+            let system = [
+                ("/proc/meminfo", "MemTotal:  8 kB\n"),
+                ("/proc/self/cgroup", groups),
+                ("/proc/self/mountinfo", mounts),
+            ];
+            linux::memory_in(&|path| {
+                let found = system.iter().chain(files).find(|(name, _)| std::path::Path::new(name) == path);
+                found.map_or_else(String::new, |(_, content)| (*content).to_owned())
+            })
+        };
+        let v2 = "30 23 0:26 / /cg rw shared:4 - cgroup2 cgroup2 rw,nsdelegate\n";
+        let (service, own) = ("0::/system.slice/r.service\n", "/cg/system.slice/r.service/memory.max");
+        assert_eq!(memory("0::/\n", v2, &[("/cg/memory.max", "500\n")]), 500);
+        assert_eq!(memory(service, v2, &[(own, "max\n")]), 8192);
+        assert_eq!(memory(service, v2, &[(own, "500\n")]), 500);
+        assert_eq!(memory(service, v2, &[(own, "500\n"), ("/cg/system.slice/memory.max", "400\n")]), 400);
+        assert_eq!(memory(service, v2, &[(own, "500\n"), ("/cg/system.slice/r.service/memory.high", "300\n")]), 300);
+
+        let groups = "5:cpu,cpuacct:/other\n4:memory:/docker/a\n0::/\n";
+        let v1 = |root: &str| format!("40 36 0:36 {root} /cg/memory rw - cgroup cgroup rw,memory\n{v2}");
+        assert_eq!(memory(groups, &v1("/"), &[("/cg/memory/docker/a/memory.limit_in_bytes", "500\n")]), 500);
+        assert_eq!(memory(groups, &v1("/"), &[("/cg/memory/other/memory.limit_in_bytes", "500\n")]), 8192);
+        let own = ("/cg/memory/memory.limit_in_bytes", "500\n");
+        assert_eq!(memory(groups, &v1("/docker/a"), &[own]), 500);
+        let inherited = ("/cg/memory/memory.stat", "rss 1\nhierarchical_memory_limit 400\n");
+        assert_eq!(memory(groups, &v1("/docker/a"), &[own, inherited]), 400);
     }
 
     #[test]

@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::config::RemoteConfig;
+use raftsman_broker::config::{MemoryBudgets, RemoteConfig};
 use raftsman_broker::{BrokerHandle, metadata_is_current};
 use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
 use raftsman_config::{ConfigError, ServerConfig};
 use raftsman_metadata::{ConfigResourceType, MetadataImage, StaticSettings};
 use raftsman_settings::{Setting, node, topic};
+
+use crate::memory::{budgets, memory_limit};
 
 /// Opens the bucket, without a request to it. `None` if the node has no broker or the feature is off.
 ///
@@ -49,13 +51,13 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
     let bucket = BucketConfig::read(&|name| settings.as_written(name).map(str::to_owned), None).map_err(invalid)?;
     let bucket = ObjectBucket::open(&bucket, &|name| std::env::var(name).ok()).map_err(invalid)?;
     let bucket = bucket.with_state_file(config.log_dirs[0].join("raftsman-bucket-folder"));
-    let cache_bytes: i64 = settings.number(node::REMOTE_CACHE_BYTES)?;
+    let memory = budgets(settings, memory_limit())?;
     Ok(Some(RemoteConfig {
         task_interval: millis(node::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS)?,
         backup_interval,
         delete_delay,
-        uploads: settings.number(node::REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE)?,
-        cache_bytes: usize::try_from(cache_bytes).unwrap_or(usize::MAX),
+        uploads: memory.uploads / MemoryBudgets::UPLOAD_BYTES,
+        cache_bytes: memory.remote_cache,
         lookup_timeout: millis(node::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS)?,
         copy_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND)?,
         fetch_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND)?,

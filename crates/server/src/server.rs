@@ -10,6 +10,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind, remember_binding};
 use crate::directories::{Directories, DirectoriesError, check_metadata_location};
+use crate::memory::check_budgets;
 use crate::network::{check_open_files, raise_open_files};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
@@ -89,6 +90,8 @@ impl Server {
             true => {
                 let locked = directories.take_locked(&config.log_dirs);
                 let broker = BrokerConfig { remote, ..broker_config(&config, &security, directories.cluster_id())? };
+                check_budgets(&config, &broker.memory);
+                raftsman_http::limit_memory(&broker.memory);
                 Some(Broker::start_in(broker, locked, sockets)?)
             }
             false => None,

@@ -2,7 +2,7 @@ use std::sync::{Arc, OnceLock};
 
 use raftsman_link::LinkService;
 use raftsman_metadata::Right;
-use raftsman_net::Peer;
+use raftsman_net::{Peer, ResponseBudget};
 use raftsman_protocol::Str;
 use raftsman_types::Caller;
 
@@ -64,6 +64,8 @@ pub struct BrokerState {
     pub replicas: ReplicaManager,
     pub deletion: Deletion,
     pub fetch_sessions: FetchSessions,
+    /// The memory for responses that clients have not read yet.
+    pub responses: Arc<ResponseBudget>,
     /// The metrics that clients report.
     pub client_metrics: ClientMetrics,
     pub coordinator: CoordinatorService,

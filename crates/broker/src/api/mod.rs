@@ -13,6 +13,7 @@ mod console_user;
 mod context;
 pub mod controllers;
 mod data;
+mod fetch_memory;
 mod fetch_sessions;
 mod groups;
 mod internal_topics;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures::FutureExt;
 use raftsman_metadata::{Operation, Right};
 use raftsman_net::panics::{contain, contain_future};
-use raftsman_net::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
+use raftsman_net::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply, ResponseBudget};
 use raftsman_protocol::{AnyMessage, ApiKey, Frame, Reader, Request, RequestHeader, encode_response};
 use raftsman_types::Caller;
 
@@ -195,9 +195,13 @@ pub static APIS: &[Api] = admin::with_forwarded![
         needs DescribeConfigs Cluster),
     api!(ApiKey::AlterLink, 0..=0, links::alter::handle, needs Alter Cluster),
     api!(reading ApiKey::DescribeLinks, 0..=0, links::describe::handle,
-        asks [ClusterAction Cluster, Describe Cluster, Describe Topic]),
+        asks [ClusterAction Cluster, Describe Cluster, Describe Topic, Describe Group]),
     api!(ApiKey::CommitLinkOffsets, 0..=0, links::commit_offsets::handle, needs ClusterAction Cluster),
     api!(ApiKey::ResumeDeletion, 0..=0, cluster::resume_deletion::handle, asks [Describe Cluster, Alter Cluster]),
+    api!(reading ApiKey::DescribeIntegrity, 0..=0, cluster::describe_integrity::handle,
+        asks [Describe Cluster, Describe Topic]),
+    api!(ApiKey::VerifyReplicas, 0..=0, cluster::verify_replicas::handle, needs Alter Cluster),
+    api!(ApiKey::SkipCorruptRecords, 0..=0, cluster::skip_corrupt_records::handle, asks [Alter Cluster]),
 ];
 
 impl Node for BrokerState {
@@ -283,14 +287,14 @@ impl Call {
         let began = Instant::now();
         let for_bytes = if key == ApiKey::Produce { quotas.charge_produce(self.request_bytes) } else { Duration::ZERO };
         let (answered, for_time) = quotas.charge_time(handling).await;
-        let Answered { response, throttle } = answered?;
+        let Answered { response, throttle, memory } = answered?;
         metrics.answered(key, began.elapsed(), response.as_deref());
         let for_mutations = quotas.told_by_controller(response.as_deref().map_or(0, AnyMessage::throttle_ms));
         let pause = throttle.max(for_bytes).max(for_time).max(for_mutations);
         let throttle = pause.min(MUTE_MAX);
-        let Some(mut response) = response else { return Ok(Reply { frame: None, throttle }) };
+        let Some(mut response) = response else { return Ok(Reply { frame: None, throttle, memory }) };
         response.set_throttle_ms(i32::try_from(pause.as_millis()).unwrap_or(i32::MAX));
-        Ok(Reply { frame: Some(quotas.charge_time_later(|| self.respond(key, &*response))?), throttle })
+        Ok(Reply { frame: Some(quotas.charge_time_later(|| self.respond(key, &*response))?), throttle, memory })
     }
 
     /// Serves a request if its caller has this right on the resource that it names.
@@ -354,6 +358,10 @@ impl Registry {
 impl Dispatcher for Registry {
     fn admit(&self, address: IpAddr) -> Result<(), Duration> {
         self.state.quotas.admit_connection(address)
+    }
+
+    fn response_budget(&self) -> Arc<ResponseBudget> {
+        self.state.responses.clone()
     }
 
     fn connected(&self, peer: &Arc<Peer>) -> Box<dyn ConnectionDispatcher> {

@@ -104,6 +104,7 @@ pub(super) fn start(
         share,
         client_metrics: ClientMetrics::default(),
         fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
+        responses: raftsman_net::ResponseBudget::new(config.memory.responses),
         config: config.clone(),
         broker_status,
         quotas,
@@ -171,6 +172,8 @@ fn open_replicas(
         inter_broker_security: config.inter_broker_security.clone(),
         reserved_bytes: config.reserved_bytes,
         journal_bytes: config.journal_bytes,
+        tail_cache_bytes: config.memory.recent_batches,
+        deferred_bytes: config.memory.pending_appends,
         disk_patience: 2 * Duration::from_millis(config.session_timeout_ms),
         file: Arc::new(config.raw.clone()),
         cleaner: config.cleaner,
@@ -358,6 +361,14 @@ impl SessionObserver for Replicas {
 
     fn wants_fence(&self) -> bool {
         self.0.replicas.has_stalled_disk()
+    }
+
+    fn take_longest_flush(&self) -> Option<Duration> {
+        self.0.replicas.take_longest_flush()
+    }
+
+    fn is_comparable(&self) -> bool {
+        self.0.replicas.is_comparable()
     }
 
     fn has_missing(&self) -> bool {

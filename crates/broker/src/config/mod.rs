@@ -3,6 +3,7 @@
 mod group;
 mod listener;
 mod loggers;
+mod memory;
 mod share;
 mod stores;
 mod transactions;
@@ -19,6 +20,7 @@ use raftsman_types::BrokerId;
 pub use group::{Assignor, Bounded, ConsumerGroupConfig, GroupConfig, StreamsGroupConfig};
 pub use listener::ListenerConfig;
 pub use loggers::{LogLevel, Loggers, NoLoggers, NoSuchLogger};
+pub use memory::MemoryBudgets;
 pub use raftsman_net::{BROKERS_ROOM, Login, MAX_CONNECTIONS, NetworkConfig, SaslServer, Security};
 pub use raftsman_quota::Window;
 pub use raftsman_replica::{CleanerConfig, RemoteConfig};
@@ -112,8 +114,7 @@ pub struct BrokerConfig {
     pub delete_topic: bool,
     /// Whether `schema.registry.listener` (ours) is set.
     pub serves_schemas: bool,
-    /// The registry accepts no new schemas once the stored ones take this much memory.
-    pub stored_schemas_bytes: usize,
+    pub memory: MemoryBudgets,
     /// `delegation.token.secret.key`.
     pub token_key: Option<TokenKey>,
     /// Every key of the file as it was given, for DescribeConfigs and for keys that other modules read themselves.
@@ -182,7 +183,7 @@ impl BrokerConfig {
             controlled_shutdown: true,
             delete_topic: true,
             serves_schemas: false,
-            stored_schemas_bytes: usize::MAX,
+            memory: MemoryBudgets::within(None),
             token_key: None,
             raw: BTreeMap::new(),
             in_force: BTreeMap::new(),

@@ -179,6 +179,6 @@ impl SchemaService {
         let (authorizer, image) = (&self.0.config.authorizer, &self.0.metadata.load());
         let rights = Rights { authorizer, image, caller, asked: request.right() };
         decide(registry, request, &|right, subject| rights.allow(right, subject))
-            .within_memory(registry, self.0.config.stored_schemas_bytes)
+            .within_memory(registry, self.0.config.memory.schemas)
     }
 }

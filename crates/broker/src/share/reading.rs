@@ -3,6 +3,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_coordinator::share_partition::{AcquireRequest, Acquired, BatchRange, SharePartition};
+use raftsman_net::Reservation;
 use raftsman_records::{RecordBatch, split_batches};
 use raftsman_replica::{DataWaker, FetchError, FetchRead, Fetched};
 use raftsman_types::{ErrorCode, MonotonicTime, Offset};
@@ -20,7 +21,7 @@ const GROWTH_MAX: usize = 8;
 
 #[cfg(test)]
 thread_local! {
-    /// The bytes that share fetches on this thread have read from logs.
+    /// The bytes that fetches and share fetches on this thread have read from logs.
     pub(crate) static BYTES_READ: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
@@ -140,6 +141,7 @@ impl Driver {
         wish: AcquireRequest<'_>,
         (max_bytes, at_least_one): (usize, bool),
         news: DataWaker,
+        memory: &mut Reservation,
     ) -> Result<(AcquiredBatches, Option<Duration>), ErrorCode> {
         let _turn = self.fetching.lock().await;
         self.watch(wish.member, news, terms.limits);
@@ -152,7 +154,7 @@ impl Driver {
             let (from, offsets, until_a_lock_expires) = self.change(plan).0;
             let Some(from) = from else { return Ok((AcquiredBatches::default(), until_a_lock_expires)) };
             let mut reading = Reading::new(from, offsets, max_bytes, at_least_one);
-            self.read(terms, &mut reading).await?;
+            self.read(terms, &mut reading, memory).await?;
             if self.is_lost() {
                 return Err(ErrorCode::NotLeaderOrFollower);
             }
@@ -174,14 +176,20 @@ impl Driver {
         Ok((AcquiredBatches::default(), Some(Duration::ZERO)))
     }
 
-    async fn read(&self, terms: &ShareGroupSettings, reading: &mut Reading) -> Result<(), ErrorCode> {
-        while let Some((max_bytes, at_least_one)) = reading.step() {
+    async fn read(
+        &self,
+        terms: &ShareGroupSettings,
+        reading: &mut Reading,
+        memory: &mut Reservation,
+    ) -> Result<(), ErrorCode> {
+        while let Some((wanted, at_least_one)) = reading.step() {
+            let allowed = memory.reserve(wanted.max(1));
             let read = FetchRead {
                 fetch_offset: reading.next,
                 current_leader_epoch: Some(self.leader_epoch),
                 last_fetched_epoch: None,
-                max_bytes,
-                at_least_one,
+                max_bytes: allowed.min(wanted),
+                at_least_one: at_least_one && allowed > 0 && (allowed >= wanted || reading.takes_any_size()),
                 isolation: terms.isolation,
                 allows_follower: false,
             };
@@ -189,13 +197,19 @@ impl Driver {
                 Ok(fetched) => {
                     #[cfg(test)]
                     BYTES_READ.set(BYTES_READ.get() + fetched.bytes());
-                    reading.add(&fetched, fetched.end_for(terms.isolation))?;
+                    let (end, fits) = (fetched.end_for(terms.isolation), memory.fill(fetched.bytes()));
+                    let is_limited = allowed < wanted.max(1) && !read.at_least_one;
+                    if !fits || (is_limited && fetched.bytes() == 0 && reading.next < end && !fetched.is_pending) {
+                        (reading.log_start, reading.stop) = (fetched.log_start_offset, Some(Stop::Full));
+                    } else {
+                        reading.add(&fetched, end)?;
+                    }
                 }
                 Err(FetchError::OffsetOutOfRange { start, .. }) if reading.next < start => {
                     (reading.log_start, reading.stop) = (start, Some(Stop::Unreadable));
                 }
                 // The records before a damaged batch are delivered. A later fetch reports the error.
-                Err(FetchError::Damaged | FetchError::Bucket) if !reading.found.is_empty() => {
+                Err(FetchError::Damaged | FetchError::Repairing | FetchError::Bucket) if !reading.found.is_empty() => {
                     reading.stop = Some(Stop::Unreadable)
                 }
                 Err(error) => return Err(error.error_code()),

@@ -9,7 +9,9 @@ mod controller;
 mod deletion;
 #[cfg(test)]
 mod documentation;
+mod integrity;
 mod links;
+mod memory;
 mod page;
 mod process;
 mod proxy;
@@ -89,7 +91,9 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
             clients::write(&mut page, &broker.client_metrics);
             deletion::write(&mut page, &broker.deletion.status.findings());
             backup::write(&mut page, broker.config.remote.as_ref(), &last_backup_ms);
+            integrity::write(&mut page, &broker.replicas);
             links::write(&mut page, &broker.links.local());
+            memory::write(&mut page, &broker, &networks);
             quotas::write(&mut page, &broker.quotas);
             registry::write(&mut page, &broker.schemas);
         }

@@ -74,6 +74,19 @@ metrics! {
         MAX_FILES = Gauge "process_max_fds" []
             "Limit on open file descriptors (ulimit -n).";
     }
+    "Memory" {
+        MEMORY_LIMIT = Gauge "raftsman_memory_limit_bytes" []
+            "Memory that the broker may use: the machine's, or the limit of its cgroup or process if that is lower.";
+        MEMORY_BUDGET = Gauge "raftsman_memory_budget_bytes" ["budget"]
+            "Size of a memory budget: `requests`, `responses`, `recent_batches`, `pending_appends`, `remote_cache`, \
+             `http_responses` or `proxy_requests`.";
+        MEMORY_BUDGET_USED = Gauge "raftsman_memory_budget_used_bytes" ["budget"]
+            "Used part of a memory budget.";
+        FETCH_MEMORY_WAITS = Counter "raftsman_fetch_memory_waits_total" []
+            "Times that a fetch waited because `queued.max.response.bytes` was exhausted.";
+        STALLED_CONNECTIONS = Counter "raftsman_network_stalled_connections_total" []
+            "Connections closed because the client read no responses while a memory budget was exhausted.";
+    }
     "Quotas" {
         THROTTLED = Counter "raftsman_quota_throttled_total" ["quota", "user", "client_id", "address"]
             "Requests and connections throttled by a quota. Covers the 100 most recently exceeded quotas of the last \
@@ -174,6 +187,29 @@ metrics! {
         DIRECTORY_FREE = Gauge "raftsman_log_directory_free_bytes" ["directory"]
             "Free disk space of the log directory at the last check.";
     }
+    "Scrubbing and repair" {
+        CORRUPT_RANGES = Gauge "raftsman_corrupt_ranges" ["state"]
+            "Corrupt or unreadable offset ranges on this broker. The state is `repairing`, or `unrecoverable` if no \
+             intact copy exists.";
+        CORRUPT_SEGMENTS = Counter "raftsman_corrupt_segments_total" []
+            "Segments in which this broker has found corruption.";
+        REPAIRED_SEGMENTS = Counter "raftsman_repaired_segments_total" []
+            "Corrupt segments that this broker has repaired.";
+        REPAIR_BYTES = Counter "raftsman_repair_fetched_bytes_total" []
+            "Bytes fetched for repairs from other replicas and from object storage.";
+        SKIPPED_OFFSETS = Counter "raftsman_repair_skipped_offsets_total" []
+            "Unrecoverable offsets that an operator has skipped.";
+        QUARANTINE_BYTES = Gauge "raftsman_quarantine_bytes" []
+            "Size of the corrupt and truncated records in quarantine.";
+        SCRUB_BYTES = Counter "raftsman_scrub_read_bytes_total" []
+            "Bytes that the scrubber and `raftsman verify` have checked.";
+        REBUILT_FILES = Counter "raftsman_scrub_rebuilt_files_total" []
+            "Indexes, snapshots and checkpoints that a scrub found missing or corrupt, and rebuilt.";
+        SCRUB_AGE = Gauge "raftsman_scrub_age_seconds" ["directory"]
+            "Time since the scrubber last completed the log directory. NaN if it never has.";
+        SCRUB_OVERDUE = Gauge "raftsman_scrub_overdue" ["directory"]
+            "1 if scrubbing is enabled, but has not completed the log directory for twice log.scrub.interval.ms.";
+    }
     "Cluster links" {
         LINK_PARTITIONS = Gauge "raftsman_link_partitions" ["link", "topic", "state"]
             "Mirror partitions that this broker leads, by state.";
@@ -182,9 +218,11 @@ metrics! {
         LINK_LAG = Gauge "raftsman_link_lag_offsets" ["link", "topic"]
             "Offsets not yet copied to the partitions that this broker leads. NaN if any lag is unknown.";
         LINK_RESPONSE_AGE = Gauge "raftsman_link_last_response_age_seconds" ["link", "topic"]
-            "Longest time since a successful fetch from the source, among the partitions that this broker leads.";
+            "Longest time since a successful fetch from the source, among the partitions that this broker leads. NaN until the first one.";
         LINK_SYNC_AGE = Gauge "raftsman_link_last_sync_age_seconds" ["link"]
             "Time since topic settings and group offsets were last copied. One broker reports it for each link.";
+        LINK_PROBLEMS = Gauge "raftsman_link_problems" ["link"]
+            "Problems outside the mirror topics, such as a source topic that is not copied or has grown after its promotion. NaN until the source was compared. One broker reports it for each link.";
         LINK_BYTES = Counter "raftsman_link_copied_bytes_total" ["link"]
             "Bytes that this broker has copied from the source.";
     }
@@ -288,7 +326,7 @@ metrics! {
         PROXY_CONSUMERS = Gauge "raftsman_http_proxy_consumers" []
             "Consumer instances in the HTTP proxy, limited by `http.proxy.consumers.max`.";
         PROXY_MEMORY = Gauge "raftsman_http_proxy_buffered_bytes" []
-            "HTTP proxy memory used by bodies and unacknowledged records. At 192 MiB, requests fail with status 429.";
+            "HTTP proxy memory used by bodies and unacknowledged records. When the `proxy_requests` budget is full, requests fail with status 429.";
     }
     "Controllers" {
         ACTIVE_CONTROLLER = Gauge "kafka_controller_kafkacontroller_activecontrollercount" []
@@ -297,6 +335,9 @@ metrics! {
             "Registered, unfenced brokers. 0 on standby controllers.";
         FENCED_BROKERS = Gauge "kafka_controller_kafkacontroller_fencedbrokercount" []
             "Fenced brokers, such as those that have stopped. 0 on standby controllers.";
+        DEMOTION_DELAY = Gauge "raftsman_broker_demotion_delay_ms" ["broker", "resource"]
+            "The flush time (`disk`) or scheduling delay (`cpu`) for which a broker is demoted, or 0 if it is not. \
+             Only the active controller reports it.";
         TOPICS = Gauge "kafka_controller_kafkacontroller_globaltopiccount" []
             "Topics in the cluster. 0 on standby controllers.";
         CLUSTER_PARTITIONS = Gauge "kafka_controller_kafkacontroller_globalpartitioncount" []

@@ -11,6 +11,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout};
 
 use super::answer::Failure;
+use crate::memory::PROXY_REQUESTS;
 
 const USERS_MAX: usize = 256;
 /// A producer keeps a task for each partition that it has ever written to, so it is replaced.
@@ -19,18 +20,15 @@ const USER_BYTES: usize = 48 << 20;
 /// How long a request waits for memory. It is short, because requests that each hold a part may be
 /// waiting for each other.
 const ROOM_TIMEOUT: Duration = Duration::from_secs(1);
-const ROOM_BYTES: usize = 192 << 20;
-/// A permit for each byte of all users.
-static ROOM: Semaphore = Semaphore::const_new(ROOM_BYTES);
 
 pub(crate) fn charged_bytes() -> usize {
-    ROOM_BYTES - ROOM.available_permits()
+    PROXY_REQUESTS.used()
 }
 
 pub(super) struct User {
     pub client: Client,
     pub producer: Producer,
-    /// Its share of [`ROOM`], so that a throttled user does not hold up the others.
+    /// Its share of [`PROXY_REQUESTS`], so that a throttled user does not hold up the others.
     room: Arc<Semaphore>,
     created: Instant,
 }
@@ -83,7 +81,7 @@ impl Charge {
         }
         let acquire = async {
             let own = user.room.clone().acquire_many_owned(bytes as u32).await.ok()?;
-            Some((own, ROOM.acquire_many(bytes as u32).await.ok()?))
+            Some((own, PROXY_REQUESTS.permits.acquire_many(bytes as u32).await.ok()?))
         };
         let full = || Failure::new(429, "too many records are waiting for their brokers: try again, and send less");
         let more = timeout(patience, acquire).await.ok().flatten().ok_or_else(full)?;

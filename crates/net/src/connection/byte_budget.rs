@@ -3,11 +3,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use tokio::sync::Notify;
 
-/// The bytes that requests being received and answered may use together, over all connections.
+/// The bytes that requests being received and handled may use together, over all connections.
 ///
 /// If the budget is used up, a connection stops reading until something is freed. One charge at a
 /// time may exceed the budget. Otherwise many connections with half a frame each could wait for
 /// each other forever.
+#[derive(Debug)]
 pub struct ByteBudget {
     limit: usize,
     used: AtomicUsize,

@@ -19,15 +19,13 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::futures::OwnedNotified;
 use tokio::time::{Instant, Sleep};
 
-use crate::CloseReason;
-use crate::NetworkConfig;
 use crate::connection::byte_budget::{ByteBudget, Charge};
 use crate::connection::frame_reader::{FrameError, FrameReader};
 use crate::connection::identity::Identity;
 use crate::connection::output::Output;
 use crate::connection::pipeline::Pipeline;
 use crate::dispatcher::HEADER_BYTES_MIN;
-use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer};
+use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
 use crate::limits::pending_logins::Overdue;
@@ -35,16 +33,17 @@ use crate::metrics::NetworkMetrics;
 use crate::panics::contain;
 use crate::sasl::Step;
 use crate::stream::Stream;
+use crate::{CloseReason, NetworkConfig, ResponseBudget};
 
 /// With this many unwritten bytes a connection starts no further request, so that a slow client
 /// only delays itself.
 const MAX_UNWRITTEN_BYTES: usize = 1 << 20;
 /// Time for a closing connection to complete earlier requests and to write their answers.
 const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time for which a client may leave its answers unread while the byte budget is used up.
-const STALLED_WHEN_SPENT: Duration = Duration::from_secs(10);
+/// Time for which a client may leave its responses unread while a memory budget is exhausted.
+const STALLED_WHEN_SPENT: Duration = Duration::from_secs(5);
 /// How often a connection that holds budget checks whether the budget is used up.
-const SPENT_CHECK: Duration = Duration::from_secs(5);
+const SPENT_CHECK: Duration = Duration::from_secs(1);
 /// Time for a connection in a reserved place to begin HTTP/2, which only brokers do.
 const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
 /// Longest first request of a broker that uses Kafka's protocol.
@@ -93,6 +92,7 @@ pub(crate) struct Shared {
     pub(crate) dispatcher: Arc<dyn Dispatcher>,
     pub(crate) config: Arc<NetworkConfig>,
     pub(crate) budget: Arc<ByteBudget>,
+    pub(crate) responses: Arc<ResponseBudget>,
     pub(crate) limits: Arc<ConnectionLimits>,
     pub(crate) rate: Arc<CreationRate>,
     pub(crate) metrics: Arc<NetworkMetrics>,
@@ -100,12 +100,14 @@ pub(crate) struct Shared {
 
 impl Shared {
     pub(crate) fn new(dispatcher: Arc<dyn Dispatcher>, config: NetworkConfig) -> Shared {
+        let budget = ByteBudget::new(config.queued_max_bytes);
         Shared {
+            responses: dispatcher.response_budget(),
             dispatcher,
-            budget: ByteBudget::new(config.queued_max_bytes),
             limits: Arc::new(ConnectionLimits::new(&config)),
             rate: Arc::new(CreationRate::new(config.max_connection_creation_rate)),
-            metrics: Arc::default(),
+            metrics: Arc::new(NetworkMetrics::new(budget.clone())),
+            budget,
             config: Arc::new(config),
         }
     }
@@ -174,7 +176,7 @@ impl Connection {
             dispatcher: shared.dispatcher.connected(peer),
             reader: FrameReader::new(&shared.budget, max_frame, admission.takes_http2),
             pipeline: Pipeline::new(),
-            output: Output::new(shared.budget.charge()),
+            output: Output::new(shared.responses.reservation()),
             identity,
             is_from_broker: false,
             timer: Box::pin(tokio::time::sleep_until(now + shared.config.first_request_timeout)),
@@ -194,6 +196,7 @@ impl Connection {
     /// and the client's identity, so that another protocol can continue with them.
     pub(crate) async fn serve(mut self) -> (End, Stream, Identity) {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
+        self.shared.responses.stalled_connections.add(u64::from(matches!(end, End::Stalled)));
         self.socket.put_back(self.reader.into_rest());
         Box::pin(self.identity.linger_after_refusal(&mut self.socket)).await;
         (end, self.socket, self.identity)
@@ -217,11 +220,11 @@ impl Connection {
         let mut progress = self.take_frames();
         // Reading may find the end of the connection, after which no frame is taken any more.
         let took_all_frames = self.has_room();
-        progress |= self.pipeline.poll(cx);
+        progress |= self.pipeline.poll(cx, MAX_UNWRITTEN_BYTES.saturating_sub(self.output.len()));
         while let Some(answered) = self.pipeline.pop_complete() {
             progress = true;
             match answered {
-                Ok(Some(frame)) if !self.is_deaf() => self.output.push(frame),
+                Ok(Reply { frame: Some(frame), .. }) if !self.is_deaf() => self.output.push(frame),
                 Ok(_) => {}
                 Err(close) => {
                     self.pipeline.clear();
@@ -456,7 +459,7 @@ impl Connection {
             }
         };
         let spent = self.shared.budget.is_spent();
-        if spent && !self.output.is_empty() {
+        if !self.output.is_empty() && (spent || self.shared.responses.is_exhausted()) {
             at_latest(self.last_progress + STALLED_WHEN_SPENT, End::Stalled);
         }
         // The sender is not late while this side does not read because of its own limits.

@@ -7,7 +7,7 @@ use bytes::{Buf, Bytes};
 use raftsman_protocol::Frame;
 use tokio::io::AsyncWrite;
 
-use crate::connection::byte_budget::Charge;
+use crate::Reservation;
 
 /// Pieces in one system call.
 const MAX_SLICES: usize = 64;
@@ -18,12 +18,14 @@ pub(crate) struct Output {
     length: usize,
     /// Whether TLS may still hold bytes that were written.
     needs_flush: bool,
-    charge: Charge,
+    /// The written bytes of the first chunk, which stay in memory until the whole chunk is written.
+    written_of_first: usize,
+    memory: Reservation,
 }
 
 impl Output {
-    pub(crate) fn new(charge: Charge) -> Output {
-        Output { chunks: VecDeque::new(), length: 0, needs_flush: false, charge }
+    pub(crate) fn new(memory: Reservation) -> Output {
+        Output { chunks: VecDeque::new(), length: 0, needs_flush: false, written_of_first: 0, memory }
     }
 
     /// Number of unwritten bytes.
@@ -39,7 +41,7 @@ impl Output {
     pub(crate) fn push(&mut self, frame: Frame) {
         self.length += frame.len();
         self.chunks.extend(frame.into_chunks().into_iter().filter(|chunk| !chunk.is_empty()));
-        self.charge.resize(self.length);
+        self.memory.resize(self.length + self.written_of_first);
     }
 
     /// Drops everything that is not written yet.
@@ -47,7 +49,8 @@ impl Output {
         self.chunks.clear();
         self.length = 0;
         self.needs_flush = false;
-        self.charge.resize(0);
+        self.written_of_first = 0;
+        self.memory.resize(0);
     }
 
     /// Writes as much as the socket accepts, and flushes after the last byte. It is pending if
@@ -90,11 +93,13 @@ impl Output {
         while let Some(front) = self.chunks.front_mut() {
             if written < front.len() {
                 front.advance(written);
+                self.written_of_first += written;
                 break;
             }
             written -= front.len();
             self.chunks.pop_front();
+            self.written_of_first = 0;
         }
-        self.charge.resize(self.length);
+        self.memory.resize(self.length + self.written_of_first);
     }
 }

@@ -2,7 +2,6 @@ use std::collections::VecDeque;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use raftsman_protocol::Frame;
 use tokio::time::Instant;
 
 use crate::CloseReason;
@@ -62,8 +61,10 @@ impl Pipeline {
         self.slots.clear();
     }
 
-    /// Starts and polls the requests that may run. Returns whether any has completed.
-    pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> bool {
+    /// Starts and polls the requests that may run. Returns whether any has completed. No request
+    /// begins after responses of `space` bytes, so that a client cannot multiply its unread
+    /// responses by sending requests ahead.
+    pub(crate) fn poll(&mut self, cx: &mut Context<'_>, mut space: usize) -> bool {
         let mut completed = false;
         // Whether everything before the slot is complete; and whether everything incomplete may
         // overlap.
@@ -71,7 +72,7 @@ impl Pipeline {
         for slot in &mut self.slots {
             if let Slot::Waiting { request, .. } = slot {
                 let may_begin = self.muted_until.is_none() && (all_complete || (request.overlaps && all_overlap));
-                if !may_begin {
+                if !may_begin || space == 0 {
                     break;
                 }
             }
@@ -86,27 +87,29 @@ impl Pipeline {
                 }
                 // The connection ends here: what comes behind is not begun.
                 Slot::Complete { reply: Err(_) } => break,
+                Slot::Complete { reply: Ok(Reply { frame: Some(frame), .. }) } => {
+                    space = space.saturating_sub(frame.len())
+                }
                 _ => {}
             }
         }
         completed
     }
 
-    /// The result of the oldest request, if it is complete; `None` inside is a request without a
-    /// response.
-    pub(crate) fn pop_complete(&mut self) -> Option<Result<Option<Frame>, CloseReason>> {
+    /// The result of the oldest request, if it is complete.
+    pub(crate) fn pop_complete(&mut self) -> Option<Result<Reply, CloseReason>> {
         if !matches!(self.slots.front(), Some(Slot::Complete { .. })) {
             return None;
         }
         match self.slots.pop_front() {
-            Some(Slot::Complete { reply }) => Some(reply.map(|reply| reply.frame)),
+            Some(Slot::Complete { reply }) => Some(reply),
             _ => None,
         }
     }
 }
 
 impl Slot {
-    const EMPTY: Slot = Slot::Complete { reply: Ok(Reply { frame: None, throttle: Duration::ZERO }) };
+    const EMPTY: Slot = Slot::Complete { reply: Ok(Reply { frame: None, throttle: Duration::ZERO, memory: None }) };
 
     fn poll(&mut self, cx: &mut Context<'_>) -> bool {
         if let Slot::Waiting { .. } = self

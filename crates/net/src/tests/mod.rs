@@ -99,7 +99,7 @@ impl ConnectionDispatcher for TestDispatcher {
                 b'n' => Some(frame_of(principal.as_bytes())),
                 _ => Some(frame_of(&frame)),
             };
-            Ok(Reply { frame, throttle })
+            Ok(Reply { frame, throttle, memory: None })
         };
         Ok(Dispatched { answer: Box::pin(answer), overlaps: kind == b'w' })
     }
@@ -288,6 +288,17 @@ fn a_connection_that_announces_much_costs_nothing() {
         assert_eq!(response(&mut socket)[1], id);
     }
     assert!(net.budget.used() < 1 << 20, "{} bytes are charged", net.budget.used());
+}
+
+#[test]
+fn requests_that_are_sent_ahead_do_not_multiply_unread_responses() {
+    let net = serve(config());
+    let mut socket = net.connect();
+    socket.write_all(&Vec::from_iter((0..60).flat_map(|id| request(b'b', id)))).unwrap();
+    socket.peek(&mut [0]).unwrap();
+    // The kernel's buffers take a few.
+    assert!(net.log.begun.lock().len() < 30);
+    assert!((0..60).all(|id| response(&mut socket)[0] == id));
 }
 
 #[test]

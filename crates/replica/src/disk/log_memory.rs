@@ -19,6 +19,11 @@ impl LogMemory {
         }
     }
 
+    /// The bytes of recent batches, and of appends that are not written to their segments yet.
+    pub fn used_bytes(&self) -> (usize, usize) {
+        (self.tail_caches.used_bytes(), self.deferred_writes.used_bytes())
+    }
+
     /// Applies the shared limits to a log.
     pub fn grant(&self, log: &mut Log) {
         log.set_cache_budget(Arc::clone(&self.tail_caches));

@@ -20,6 +20,11 @@ impl ReplicaManager {
         Some(BucketMeasures { copying, reading, cache_bytes: remote.cache.bytes() })
     }
 
+    /// The bytes of recent batches, and of appends that are not written to their segments yet.
+    pub fn measure_memory(&self) -> (usize, usize) {
+        self.inner.memory.used_bytes()
+    }
+
     /// Counts records that were sent to a consumer.
     pub fn count_sent(&self, at: TopicIdPartition, bytes: usize) {
         if let Some(partition) = self.inner.partitions.read().get(&at) {

@@ -1,10 +1,11 @@
 use std::collections::BTreeMap;
 
-use raftsman_broker::config::NetworkConfig;
+use raftsman_broker::config::{MemoryBudgets, NetworkConfig};
 use raftsman_config::{Endpoint, ServerConfig, join_host_port};
 use raftsman_settings::node;
 
 use super::share_groups::{min_insync_replicas, replication_factor};
+use crate::memory::{budgets, memory_limit};
 use crate::network::{Machine, replica_fetchers};
 
 /// The values that DescribeConfigs has to return for settings whose value in force is neither the
@@ -50,7 +51,16 @@ pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeM
     let derived = unless_given.into_iter().filter(|(name, _)| config.settings.keys().all(|(given, _)| given != *name));
     let fetchers = replica_fetchers(&config.settings, Machine::detect());
     let fetchers = fetchers.map(|count| (node::NUM_REPLICA_FETCHERS.name(), count.to_string()));
-    always.into_iter().chain(share_topic).chain(fetchers).chain(derived).collect()
+    let memory = budgets(&config.settings, memory_limit()).into_iter().flat_map(|budgets| {
+        [
+            (node::QUEUED_MAX_RESPONSE_BYTES.name(), budgets.responses),
+            (node::LOG_CLEANER_DEDUPE_BUFFER_SIZE.name(), budgets.compaction),
+            (node::REMOTE_CACHE_BYTES.name(), budgets.remote_cache),
+            (node::REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE.name(), budgets.uploads / MemoryBudgets::UPLOAD_BYTES),
+        ]
+    });
+    let memory = memory.map(|(name, value)| (name, value.to_string()));
+    always.into_iter().chain(share_topic).chain(fetchers).chain(memory).chain(derived).collect()
 }
 
 fn list(entries: impl Iterator<Item = String>) -> String {

@@ -26,6 +26,7 @@ use self::streams_groups::streams_groups;
 use crate::directories::Directories;
 use crate::initial_controllers::initial_controllers;
 use crate::logging;
+use crate::memory::{budgets, memory_limit};
 use crate::network::{Machine, controller_listener, network, replica_fetchers};
 use crate::node_security::NodeSecurity;
 use crate::users::{initial_users, token_key};
@@ -92,7 +93,7 @@ pub(crate) fn broker_config(
         controlled_shutdown: settings.flag(node::CONTROLLED_SHUTDOWN_ENABLE),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
         serves_schemas: config.registry.is_some(),
-        stored_schemas_bytes: Machine::detect().memory_bytes / 8,
+        memory: budgets(settings, memory_limit())?,
         token_key: token_key(settings),
         raw: settings.given(),
         loggers: logging::loggers(),
@@ -190,11 +191,10 @@ fn listener_limits(config: &ServerConfig) -> Result<ListenerLimits, ConfigError>
 /// # Errors
 /// A setting has a value that its key allows, but that does not fit the cleaner's type.
 pub(crate) fn cleaner(settings: &Settings) -> Result<CleanerConfig, ConfigError> {
-    let dedupe_buffer: i64 = settings.number(node::LOG_CLEANER_DEDUPE_BUFFER_SIZE)?;
     Ok(CleanerConfig {
         enabled: settings.flag(node::LOG_CLEANER_ENABLE),
         threads: settings.number(node::LOG_CLEANER_THREADS)?,
-        dedupe_buffer_bytes: usize::try_from(dedupe_buffer).unwrap_or(0),
+        dedupe_buffer_bytes: budgets(settings, memory_limit())?.compaction,
         load_factor: settings.number(node::LOG_CLEANER_IO_BUFFER_LOAD_FACTOR)?,
         io_buffer_bytes: settings.number(node::LOG_CLEANER_IO_BUFFER_SIZE)?,
         io_max_bytes_per_second: settings.number(node::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND)?,
@@ -283,7 +283,8 @@ mod tests {
             initial_rebalance_delay_ms: 0,
             ..GroupConfig::default()
         };
-        assert_eq!((format!("{:?}", broker.groups), broker.cleaner), (format!("{groups:?}"), CleanerConfig::default()));
+        let cleaner = CleanerConfig { dedupe_buffer_bytes: broker.memory.compaction, ..CleanerConfig::default() };
+        assert_eq!((format!("{:?}", broker.groups), broker.cleaner), (format!("{groups:?}"), cleaner));
         let transactions = TransactionConfig {
             topic_replication_factor: 1,
             topic_min_insync_replicas: 1,

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use futures::{StreamExt, stream};
 use raftsman_coordinator::share_partition::{AcquireRequest, Acquired};
+use raftsman_net::Reservation;
 use raftsman_protocol::messages::share_fetch::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest, ShareFetchResponse,
     ShareFetchableTopicResponse,
@@ -18,6 +19,7 @@ use tokio::time::Instant;
 use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, note};
 use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
+use crate::api::fetch_memory::await_memory;
 use crate::api::internal_topics;
 use crate::api::{Answered, CloseReason, Context};
 use crate::share::{AcquiredBatches, FINAL, FIRST, SessionPartitions, ShareGroupSettings};
@@ -40,16 +42,16 @@ pub async fn handle(
     _version: i16,
 ) -> Result<Answered<ShareFetchResponse>, CloseReason> {
     let (group, member) = (request.group_id.clone(), request.member_id.clone());
-    let room = ctx.quotas.fetch_room();
+    let (room, mut memory) = (ctx.quotas.fetch_room(), ctx.state.responses.reservation());
     let response = match check_member(ctx, group.as_ref(), member.as_ref()) {
-        Ok(who) => fetch(ctx, who, &request, room.ok()).await.unwrap_or_else(refusal),
+        Ok(who) => fetch(ctx, who, &request, room.ok(), &mut memory).await.unwrap_or_else(refusal),
         Err(error) => refusal(error),
     };
     // Acquired records are always sent. Otherwise they would be locked for nobody.
     let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
     let bytes = partitions.filter_map(|partition| partition.records.as_ref()).map(Records::len).sum();
     let throttle = room.err().unwrap_or_else(|| ctx.quotas.charge_fetch(bytes));
-    Ok(Answered { response: Some(response), throttle })
+    Ok(Answered { response: Some(response), throttle, memory: Some(memory) })
 }
 
 fn refusal(error: ErrorCode) -> ShareFetchResponse {
@@ -61,6 +63,7 @@ async fn fetch(
     (group, member): (&Str, &Str),
     request: &ShareFetchRequest,
     quota_bytes: Option<usize>,
+    memory: &mut Reservation,
 ) -> Result<ShareFetchResponse, ErrorCode> {
     let terms = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let said = said(request)?;
@@ -88,8 +91,17 @@ async fn fetch(
             let wait = if noted.is_empty() { request.max_wait_ms.max(0).unsigned_abs() } else { 0 };
             let deadline = Instant::now() + Duration::from_millis(wait.into());
             let failed = load(ctx, group, &terms, &added).await;
-            let mut fetch =
-                Fetch { ctx, group, member, request, terms: &terms, partitions: &mut partitions, results, failed };
+            let mut fetch = Fetch {
+                ctx,
+                group,
+                member,
+                request,
+                terms: &terms,
+                partitions: &mut partitions,
+                memory,
+                results,
+                failed,
+            };
             if let Some(quota_bytes) = quota_bytes {
                 fetch.read_until(deadline, quota_bytes).await;
             }
@@ -170,6 +182,7 @@ struct Fetch<'a> {
     request: &'a ShareFetchRequest,
     terms: &'a ShareGroupSettings,
     partitions: &'a mut SessionPartitions,
+    memory: &'a mut Reservation,
     results: FetchResults,
     /// Errors of [`load`] that were not handled yet.
     failed: BTreeMap<TopicIdPartition, ErrorCode>,
@@ -181,7 +194,13 @@ impl Fetch<'_> {
         self.partitions.use_terms(self.terms, &self.ctx.state.metadata.load().acls);
         loop {
             self.partitions.collect_due(Instant::now());
-            self.read_due(quota_bytes).await;
+            let (bytes, is_full) = self.read_due(quota_bytes).await;
+            self.memory.keep(bytes);
+            // The first batch is never too large for the request, only for the response budget.
+            let lacks_memory = is_full && self.results.is_empty();
+            if lacks_memory && await_memory(self.memory, deadline).await {
+                continue;
+            }
             if !self.results.is_empty() || self.partitions.is_empty() || Instant::now() >= deadline {
                 return;
             }
@@ -190,8 +209,9 @@ impl Fetch<'_> {
     }
 
     /// Reads each partition that is due once, until a batch does not fit into the answer. A
-    /// partition that got nothing for that reason is the first of the next answer.
-    async fn read_due(&mut self, quota_bytes: usize) {
+    /// partition that got nothing for that reason is the first of the next answer. Returns the
+    /// bytes of the answer, and whether it is full.
+    async fn read_due(&mut self, quota_bytes: usize) -> (usize, bool) {
         let Fetch { ctx, request, .. } = *self;
         let bytes_max =
             usize::try_from(request.max_bytes).unwrap_or(0).min(ctx.state.config.fetch_max_bytes).min(quota_bytes);
@@ -221,6 +241,7 @@ impl Fetch<'_> {
                 },
             }
         }
+        (bytes, is_full)
     }
 
     async fn read_one(
@@ -241,7 +262,8 @@ impl Fetch<'_> {
             is_strict: self.request.share_acquire_mode == RECORD_LIMIT,
             batch_size: i64::from(self.request.batch_size.max(1)),
         };
-        self.ctx.state.share.partition(self.group, at, self.terms).await?.fetch(self.terms, wish, bytes, news).await
+        let driver = self.ctx.state.share.partition(self.group, at, self.terms).await?;
+        driver.fetch(self.terms, wish, bytes, news, self.memory).await
     }
 }
 

@@ -6,6 +6,7 @@ mod delete_records;
 mod deleted_topics;
 mod describe_log_dirs;
 mod empty_batches;
+mod fetch_memory;
 mod fetch_sessions;
 mod find_coordinator;
 mod idempotent_producers;
@@ -140,6 +141,7 @@ impl TestBroker {
             share,
             client_metrics: ClientMetrics::default(),
             fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
+            responses: raftsman_net::ResponseBudget::new(config.memory.responses),
             quotas,
             config,
             broker_status,

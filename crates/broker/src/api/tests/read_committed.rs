@@ -8,19 +8,19 @@ use raftsman_types::{LeaderEpoch, ProducerEpoch, ProducerId};
 use super::sole::{AT, SoleBroker, batch, now_ms};
 use raftsman_replica::{Acks, AppendOrigin};
 
-fn of_transaction(id: i64) -> Bytes {
+pub(super) fn of_transaction(id: i64) -> Bytes {
     let builder = BatchBuilder::new(Compression::None).producer(ProducerId(id), ProducerEpoch(0), 0);
     let mut builder = builder.transactional(true);
     builder.append(now_ms(), None, Some(b"in a transaction"), &[]);
     builder.build(0, LeaderEpoch::NONE)
 }
 
-fn marker(id: i64, commit: bool) -> Bytes {
+pub(super) fn marker(id: i64, commit: bool) -> Bytes {
     end_transaction_marker(ProducerId(id), ProducerEpoch(0), commit, 0, now_ms())
 }
 
 /// Base offsets of the batches of an answer, and the aborted transactions it tells of.
-fn told(data: PartitionData) -> (Vec<i64>, Option<Vec<(i64, i64)>>) {
+pub(super) fn told(data: PartitionData) -> (Vec<i64>, Option<Vec<(i64, i64)>>) {
     assert_eq!(data.error_code, 0);
     let batches = split_batches(data.records.unwrap().into_contiguous(), false);
     let aborted = data.aborted_transactions;

@@ -95,6 +95,26 @@ fn acquired(response: ShareFetchResponse) -> Vec<(i64, i64, i16)> {
     acquired.map(|records| (records.first_offset, records.last_offset, records.delivery_count)).collect()
 }
 
+#[tokio::test]
+async fn a_member_acquires_nothing_until_the_response_budget_has_space() {
+    let sole = leader().await;
+    while acquired(fetch(&sole, "a", 0).await).is_empty() {}
+    produce_to(&sole, "orders", &[&"x".repeat(100_000)]).await;
+    let budget = &sole.broker.state.responses;
+    for (free, member) in [(0, "b"), (40_000, "c")] {
+        let (unread, waits) = (super::fetch_memory::unread(&sole, free), budget.waits.get());
+        let mut waiting = pin!(fetch(&sole, member, 0));
+        while budget.waits.get() == waits {
+            assert!(futures::poll!(waiting.as_mut()).is_pending());
+            tokio::task::yield_now().await;
+        }
+        drop(unread);
+        let deliveries = if free == 0 { 1 } else { 2 };
+        assert_eq!(acquired(waiting.await), [(3, 3, deliveries)]);
+        assert_eq!(say(&sole, member, 1, 3, &[RELEASE]).await, ErrorCode::None);
+    }
+}
+
 /// Acknowledges the records from an offset on. Returns the partition's error.
 async fn say(sole: &SoleBroker, member: &'static str, epoch: i32, first_offset: i64, kinds: &[i8]) -> ErrorCode {
     let last_offset = first_offset + kinds.len() as i64 - 1;

@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use raftsman_log::AbortedTransaction;
 use raftsman_metadata::RemoteLog;
 use raftsman_net::panics::contain;
@@ -63,7 +64,9 @@ impl Partition {
                 last_stable_offset: aborted.first_offset,
             }));
         }
-        fetched.chunks.extend(Some(batches.bytes).filter(|bytes| !bytes.is_empty()));
+        // A slice would keep its whole block in memory after the eviction, for as long as a slow
+        // consumer takes to read it.
+        fetched.chunks.extend((!batches.bytes.is_empty()).then(|| Bytes::copy_from_slice(&batches.bytes)));
         Ok(Fetched { next_offset: batches.next_offset, is_remote: true, ..fetched })
     }
 

@@ -9,7 +9,7 @@ settings! {
     LOG_CLEANER_THREADS: i32 = "log.cleaner.threads", int(0), "1", Running, Live;
         "Threads that compact logs."
     LOG_CLEANER_DEDUPE_BUFFER_SIZE: i64 = "log.cleaner.dedupe.buffer.size", LONG, "134217728", Running, Live;
-        "Total memory for key deduplication during log compaction."
+        "Total memory for key deduplication during log compaction. The default is lower with less than 2 GiB of memory."
     LOG_CLEANER_IO_BUFFER_SIZE: i32 = "log.cleaner.io.buffer.size", int(0), "524288", Running, Live;
         "Total memory for I/O buffers during log compaction."
     LOG_CLEANER_IO_BUFFER_LOAD_FACTOR: f64 = "log.cleaner.io.buffer.load.factor", DOUBLE, "0.9", Running, Live;
@@ -19,6 +19,16 @@ settings! {
         "Limit on the total read and write rate of log compaction."
     LOG_CLEANER_BACKOFF_MS: i64 = "log.cleaner.backoff.ms", long(0), "15000", Running, Live;
         "How long the log cleaner sleeps when no log needs compaction."
+    LOG_QUARANTINE_RETENTION_MS: i64 = "log.quarantine.retention.ms", long(0), "604800000", AtStart, Live WhereSet;
+        "How long a broker keeps corrupt replicas that it has replaced, and committed records that it has truncated."
+    LOG_REPAIR_MAX_SEGMENTS_PER_DAY: i32 = "log.repair.max.segments.per.day", int(1), "50", AtStart, Live WhereSet;
+        "After this many repairs within a day, another corrupt segment takes the log directory offline."
+    LOG_SCRUB_INTERVAL_MS: i64 = "log.scrub.interval.ms", long(-1), "604800000", Running, Live WhereSet;
+        "Period in which the scrubber reads and checks all segments of a log directory. At least 1000; -1 disables \
+         scrubbing."
+    LOG_SCRUB_MAX_BYTES_PER_SECOND: i64 = "log.scrub.max.bytes.per.second",
+        long(65536), "8388608", Running, Live WhereSet;
+        "Limit on the scrubber's read rate in each log directory. It takes precedence over log.scrub.interval.ms."
     LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS: i32 = "log.flush.offset.checkpoint.interval.ms",
         int(0), "60000", AtStart, Idle;
         "Interval between checkpoints of log recovery points."

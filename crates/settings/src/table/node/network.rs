@@ -48,6 +48,9 @@ settings! {
         "Maximum request size."
     QUEUED_MAX_REQUEST_BYTES: i64 = "queued.max.request.bytes", LONG, "-1", AtStart, Live;
         "Total memory for in-flight requests. -1 uses a quarter of the machine's memory, up to 512 MiB."
+    QUEUED_MAX_RESPONSE_BYTES: i64 = "queued.max.response.bytes", LONG, "-1", AtStart, Live WhereSet;
+        "Total memory for responses that clients have not read yet. Fetch responses shrink as it fills. -1 uses an \
+         eighth of the machine's memory, up to 512 MiB."
     QUEUED_MAX_REQUESTS: i32 = "queued.max.requests", int(1), "500", AtStart, Idle;
         "Maximum queued requests before the broker stops reading from connections."
     SOCKET_LISTEN_BACKLOG_SIZE: i32 = "socket.listen.backlog.size", int(1), "50", AtStart, Idle;

@@ -7,7 +7,7 @@ settings! {
     REMOTE_DELETE_DELAY_MS: i64 = "remote.delete.delay.ms", long(0), "3600000", AtStart, Live WhereSet;
         "How long unreferenced objects stay in object storage, which limits how far back a restore can go."
     REMOTE_CACHE_BYTES: i64 = "remote.cache.bytes", long(16_777_216), "268435456", AtStart, Live WhereSet;
-        "Size of a broker's memory cache for reads from object storage."
+        "Size of a broker's memory cache for reads from object storage. The default is lower with less than 4 GiB of memory."
     BACKUP_INTERVAL_MS: i64 = "backup.interval.ms", long(100), none, AtStart, Live WhereSet;
         "Interval between backups of all topics and metadata; must be less than remote.delete.delay.ms. Backups are \
          disabled by default."
@@ -48,7 +48,7 @@ settings! {
         "Legacy alias for remote.log.manager.follower.thread.pool.size."
     REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE: i32 = "remote.log.manager.copier.thread.pool.size",
         int(1), "10", Running, Live;
-        "Maximum concurrent uploads to object storage per broker."
+        "Maximum concurrent uploads to object storage per broker. The default is lower with less than 5 GiB of memory."
     REMOTE_LOG_MANAGER_EXPIRATION_THREAD_POOL_SIZE: i32 = "remote.log.manager.expiration.thread.pool.size",
         int(1), "10", NotYet, Idle;
         "Threads that delete segments from remote storage."

@@ -31,6 +31,18 @@ pub(super) async fn fetch_records(
     }
 }
 
+/// Appends the result of a later [`fetch_records`], so that an empty batch stays only if it is alone.
+pub(super) fn append_records(chunks: &mut Chunks, more: Chunks) {
+    let has_records = |chunks: &Chunks| {
+        chunks.first().is_some_and(|chunk| BatchHeader::parse(chunk).is_ok_and(|header| header.record_count > 0))
+    };
+    if !has_records(chunks) && !more.is_empty() {
+        *chunks = more;
+    } else if has_records(&more) {
+        chunks.extend(more);
+    }
+}
+
 /// Removes the empty batches without copying the others, and returns the last of them.
 fn remove_empty(chunks: &mut Chunks) -> Option<Bytes> {
     chunks.iter().find_map(|chunk| first_empty(chunk))?;

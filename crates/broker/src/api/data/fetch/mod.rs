@@ -47,7 +47,8 @@ pub async fn handle(
         fetch.session.use_acls(&ctx.state.metadata.load().acls);
     }
     let is_kept = fetch.is_kept();
-    let mut answers = reading::read(ctx, &mut fetch.session, terms, is_kept).await;
+    let mut memory = ctx.state.responses.reservation();
+    let mut answers = reading::read(ctx, &mut fetch.session, terms, is_kept, &mut memory).await;
     if let Some(format) = down_conversion::format_of(version) {
         convert(ctx, &fetch.session.partitions, &mut answers, terms, format).await;
     }
@@ -64,14 +65,14 @@ pub async fn handle(
         }
     }
     await_metadata(ctx, answers.values().filter_map(|answer| answer.result.as_ref().err().copied())).await;
-    Ok(response::respond(ctx, fetch, answers, version).into())
+    Ok(Answered { memory: Some(memory), ..response::respond(ctx, fetch, answers, version).into() })
 }
 
 /// An answer without partitions tells clients that the fetch was throttled (KIP-219). The
 /// partitions that it leaves out stay due in the session.
 fn throttled(fetch: Fetch<'_>, throttle: Duration) -> Answered<FetchResponse> {
     let session_id = if fetch.is_incremental() { fetch.close() } else { 0 };
-    Answered { response: Some(FetchResponse { session_id, ..Default::default() }), throttle }
+    Answered { response: Some(FetchResponse { session_id, ..Default::default() }), throttle, memory: None }
 }
 
 /// Converts what was read for a consumer that does not know format v2, within the same limits.

@@ -1,16 +1,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use raftsman_net::Reservation;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest};
 use raftsman_replica::{FetchRead, Fetched, Isolation};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, TopicIdPartition};
 use tokio::time::Instant;
 
-use super::empty_batches::fetch_records;
+use super::empty_batches::{append_records, fetch_records};
 use super::nearest::{is_in_sync, nearest};
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::data::down_conversion;
+use crate::api::fetch_memory::await_memory;
 use crate::api::fetch_sessions::{PartitionNumber, Session, TopicKey};
 
 /// From this version on a request has a limit for the whole answer, and one batch may exceed it
@@ -22,6 +24,8 @@ const STORAGE_ERROR_FROM: i16 = 6;
 const FOLLOWERS_FROM: i16 = 11;
 /// After this many bytes a fetch lets the other connections of its thread go first.
 const BYTES_IN_A_ROW: usize = 512 << 10;
+/// How often a waiting fetch that holds records checks whether others need their memory.
+const MEMORY_CHECK: Duration = Duration::from_millis(500);
 
 /// The parameters that apply to all partitions of a request.
 #[derive(Clone, Copy)]
@@ -61,6 +65,8 @@ pub(super) struct PartitionRead {
     pub result: Result<Fetched, ErrorCode>,
     /// The follower that the client should ask instead.
     pub nearest: Option<BrokerId>,
+    /// Whether the next batch exceeds the client's limits, so that reading it again would be in vain.
+    is_full: bool,
 }
 
 pub(super) type PartitionReads = BTreeMap<PartitionNumber, PartitionRead>;
@@ -68,12 +74,15 @@ pub(super) type PartitionReads = BTreeMap<PartitionNumber, PartitionRead>;
 /// The result of reading all due partitions once.
 #[derive(Default)]
 struct Pass {
+    /// The bytes of all records in the response, including those of earlier passes.
     bytes: usize,
     /// Whether a partition has something other than records that the client should get at once.
     is_urgent: bool,
     has_remote_records: bool,
     /// Whether records are still being loaded from the bucket.
     is_pending: bool,
+    /// Whether records were left out because the response budget had no space for them.
+    lacks_memory: bool,
 }
 
 /// Reads the due partitions until there is enough for an answer or the deadline has passed. With
@@ -83,89 +92,197 @@ pub(super) async fn read(
     session: &mut Session,
     terms: FetchParameters<'_>,
     is_kept: bool,
+    memory: &mut Reservation,
 ) -> PartitionReads {
-    let mut answers = PartitionReads::new();
     // Most requests are answered at once, and watching costs something for each partition.
-    let mut watches = is_kept;
+    let mut reader =
+        Reader { ctx, terms, watches: is_kept, memory, answers: PartitionReads::new(), pass: Pass::default() };
     loop {
         for number in session.waiter.take_changed() {
             session.partitions.make_due(number);
         }
-        let pass = read_due(ctx, session, terms, watches, &mut answers).await;
-        let is_enough = pass.is_urgent || pass.bytes >= terms.bytes_min || session.partitions.len() == 0;
-        // As in Kafka, a completed read from the bucket does not wait for `fetch.min.bytes`.
-        if is_enough || (pass.has_remote_records && !pass.is_pending) || Instant::now() >= terms.deadline {
-            return answers;
+        reader.read_due(session).await;
+        let pass = &reader.pass;
+        reader.memory.keep(pass.bytes);
+        if pass.lacks_memory && pass.bytes == 0 && !pass.is_urgent && await_memory(reader.memory, terms.deadline).await
+        {
+            continue;
         }
-        if !watches {
+        let is_enough = pass.is_urgent || pass.bytes >= terms.bytes_min || session.partitions.len() == 0;
+        let holds_up_others = pass.bytes > 0 && ctx.state.responses.is_exhausted();
+        // As in Kafka, a completed read from the bucket does not wait for `fetch.min.bytes`.
+        let is_complete = pass.lacks_memory || (pass.has_remote_records && !pass.is_pending);
+        let now = Instant::now();
+        if is_enough || holds_up_others || is_complete || now >= terms.deadline {
+            return reader.answers;
+        }
+        if !reader.watches {
             // Another pass sees what was committed since the first.
-            watches = true;
+            reader.watches = true;
             continue;
         }
         // After the deadline the next pass is the last one.
-        let _ = tokio::time::timeout_at(terms.deadline, session.waiter.woken()).await;
+        let until = if pass.bytes > 0 { terms.deadline.min(now + MEMORY_CHECK) } else { terms.deadline };
+        let _ = tokio::time::timeout_at(until, session.waiter.woken()).await;
     }
 }
 
-/// Reads each due partition once, within the limits. Those that are watched and have nothing more to
-/// read are not due any more. An incremental fetch stops reading when its answer is full.
-async fn read_due(
-    ctx: &Context,
-    session: &mut Session,
-    terms: FetchParameters<'_>,
+/// Collects the records of one response. Each pass continues where the one before has stopped.
+struct Reader<'a> {
+    ctx: &'a Context,
+    terms: FetchParameters<'a>,
     watches: bool,
-    answers: &mut PartitionReads,
-) -> Pass {
-    let mut pass = Pass::default();
-    // A later pass has to replace all answers of the one before.
-    let may_stop = terms.is_incremental && answers.is_empty();
-    let (mut unfinished, mut is_full) = (Vec::new(), false);
-    let mut bytes_at_last_pause = 0;
-    while !is_full && let Some(number) = session.partitions.next_due() {
-        if pass.bytes >= bytes_at_last_pause + BYTES_IN_A_ROW {
-            bytes_at_last_pause = pass.bytes;
-            tokio::task::yield_now().await;
+    memory: &'a mut Reservation,
+    answers: PartitionReads,
+    pass: Pass,
+}
+
+impl Reader<'_> {
+    /// Reads each due partition once, within the limits. Those that are watched and have nothing
+    /// more to read are not due any more. An incremental fetch stops reading when its answer is full.
+    async fn read_due(&mut self, session: &mut Session) {
+        let Reader { ctx, terms, .. } = *self;
+        self.pass = Pass { bytes: self.pass.bytes, ..Pass::default() };
+        // A later pass has to check all answers of the one before.
+        let may_stop = terms.is_incremental && self.answers.is_empty();
+        let (mut unfinished, mut is_full) = (Vec::new(), false);
+        let mut bytes_at_last_pause = self.pass.bytes;
+        while !is_full && let Some(number) = session.partitions.next_due() {
+            if self.pass.bytes >= bytes_at_last_pause + BYTES_IN_A_ROW {
+                bytes_at_last_pause = self.pass.bytes;
+                tokio::task::yield_now().await;
+            }
+            let Some(wanted) = session.partitions.get(number) else { continue };
+            let partition = &wanted.partition;
+            let at = resolve(ctx, &wanted.topic, partition.partition);
+            if let Ok(at) = at
+                && self.watches
+            {
+                session.waiter.watch(&ctx.state.replicas, at, number);
+            }
+            let earlier = self.answers.remove(&number);
+            let answer = self.read_partition(at, partition, earlier).await;
+            let pass = &mut self.pass;
+            if !(self.watches && answer.result.as_ref().is_ok_and(|it| is_at_end(partition, it, terms.isolation))) {
+                unfinished.push(number);
+            }
+            match &answer.result {
+                Ok(fetched) => {
+                    let bytes = fetched.bytes();
+                    let is_last = terms.bytes_max.saturating_sub(pass.bytes) <= limit_of(partition);
+                    pass.bytes += bytes;
+                    pass.has_remote_records |= fetched.is_remote && bytes > 0;
+                    pass.is_pending |= fetched.is_pending;
+                    pass.is_urgent |= fetched.diverging.is_some() || answer.nearest.is_some();
+                    let is_enough = answer.is_full && is_last && pass.bytes >= terms.bytes_min;
+                    is_full = may_stop && pass.bytes > 0 && (is_enough || pass.lacks_memory);
+                }
+                Err(_) => pass.is_urgent = true,
+            }
+            self.answers.insert(number, answer);
         }
-        let Some(wanted) = session.partitions.get(number) else { continue };
-        let partition = &wanted.partition;
-        let at = resolve(ctx, &wanted.topic, partition.partition);
-        if let Ok(at) = at
-            && watches
-        {
-            session.waiter.watch(&ctx.state.replicas, at, number);
-        }
+        session.partitions.put_back(&unfinished);
+    }
+
+    /// Returns the records of an earlier pass together with those that follow them. The caller adds
+    /// the bytes of all to the pass.
+    async fn read_partition(
+        &mut self,
+        at: Result<TopicIdPartition, ErrorCode>,
+        partition: &FetchPartition,
+        earlier: Option<PartitionRead>,
+    ) -> PartitionRead {
+        let Reader { ctx, terms, .. } = *self;
         let nearest = at.ok().and_then(|at| nearest(ctx, at, partition.fetch_offset, terms.rack));
-        let room = if nearest.is_some() { 0 } else { terms.bytes_max.saturating_sub(pass.bytes) };
+        let is_continued = nearest.is_none() && earlier.as_ref().is_some_and(|earlier| earlier.at == at.ok());
+        let was_full = is_continued && earlier.as_ref().is_some_and(|earlier| earlier.is_full);
+        let earlier = earlier.and_then(|earlier| earlier.result.ok()).filter(|it| !it.chunks.is_empty());
+        self.pass.bytes -= earlier.as_ref().map_or(0, Fetched::bytes);
+        let mut earlier = earlier.filter(|_| is_continued);
+        let mut answer = PartitionRead { at: at.ok(), result: Ok(Fetched::default()), nearest, is_full: was_full };
+        let at = match at {
+            Ok(at) => at,
+            Err(error) => return PartitionRead { result: Err(error), ..answer },
+        };
+        answer.result = self.read_more(at, partition, earlier.as_ref(), &mut answer).await;
+        if answer.result.as_ref().is_ok_and(|more| more.log_start_offset > partition.fetch_offset)
+            && earlier.take().is_some()
+        {
+            // The records were deleted while the fetch waited.
+            answer.result = Err(ErrorCode::OffsetOutOfRange);
+        }
+        if let (Some(earlier), Ok(more)) = (earlier, &mut answer.result) {
+            prepend(earlier, more);
+        }
+        answer
+    }
+
+    /// Reads the records after `earlier`, within the client's limits and the response budget.
+    async fn read_more(
+        &mut self,
+        at: TopicIdPartition,
+        partition: &FetchPartition,
+        earlier: Option<&Fetched>,
+        answer: &mut PartitionRead,
+    ) -> Result<Fetched, ErrorCode> {
+        let Reader { ctx, terms, .. } = *self;
+        down_conversion::check(ctx, at, terms.version)?;
+        let (kept, may_read) = (earlier.map_or(0, Fetched::bytes), answer.nearest.is_none() && !answer.is_full);
+        let room = terms.bytes_max.saturating_sub(self.pass.bytes + kept);
+        let wanted = if may_read { room.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
         // A batch larger than every limit still has to be sent, or the consumer would be stuck
         // (KIP-74). In earlier versions this applies to each partition, because those consumers
         // do not rotate their partitions.
-        let at_least_one = pass.bytes == 0 || (terms.version < RESPONSE_LIMIT_FROM && room > 0);
-        let result = match at {
-            Ok(at) => read_one(ctx, at, partition, terms, room, at_least_one && nearest.is_none()).await,
-            Err(error) => Err(error),
+        let is_first = self.pass.bytes == 0 || (terms.version < RESPONSE_LIMIT_FROM && room > 0);
+        let needs_one = may_read && kept == 0 && is_first;
+        let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };
+        let read = FetchRead {
+            fetch_offset: earlier.map_or(partition.fetch_offset, |earlier| earlier.next_offset),
+            current_leader_epoch: epoch(partition.current_leader_epoch),
+            last_fetched_epoch: epoch(partition.last_fetched_epoch).filter(|_| earlier.is_none()),
+            max_bytes: allowed.min(wanted),
+            at_least_one: needs_one && allowed > 0,
+            isolation: terms.isolation,
+            allows_follower: terms.version >= FOLLOWERS_FROM && is_in_sync(ctx, at),
         };
-        let is_over = watches && result.as_ref().is_ok_and(|fetched| is_at_end(partition, fetched, terms.isolation));
-        if !is_over {
-            unfinished.push(number);
+        let fetched = fetch_records(&ctx.state.replicas, at, read).await;
+        let mut fetched = fetched.map_err(|error| as_known_in(terms.version, error.error_code()))?;
+        #[cfg(test)]
+        crate::share::BYTES_READ.set(crate::share::BYTES_READ.get() + fetched.bytes());
+        let fits = self.memory.fill(fetched.bytes());
+        if !fits {
+            (fetched.chunks, fetched.next_offset) = (Default::default(), read.fetch_offset);
+            fetched.aborted.iter_mut().for_each(Vec::clear);
         }
-        match &result {
-            Ok(fetched) => {
-                pass.bytes += fetched.bytes();
-                pass.has_remote_records |= fetched.is_remote && fetched.bytes() > 0;
-                pass.is_pending |= fetched.is_pending;
-                let has_run_out_of_room = nearest.is_none()
-                    && !fetched.is_pending
-                    && room <= partition.partition_max_bytes.max(0) as usize
-                    && fetched.next_offset < fetched.end_for(terms.isolation);
-                is_full = may_stop && has_run_out_of_room && pass.bytes >= terms.bytes_min.max(1);
-                pass.is_urgent |= fetched.diverging.is_some() || nearest.is_some();
-            }
-            Err(_) => pass.is_urgent = true,
-        }
-        answers.insert(number, PartitionRead { at: at.ok(), result, nearest });
+        let has_more = fetched.diverging.is_none()
+            && !fetched.is_pending
+            && fetched.next_offset < fetched.end_for(terms.isolation);
+        // A read that would take a batch of any size and finds none has reached a gap in the log.
+        let is_limited = has_more && !(fits && read.at_least_one && fetched.chunks.is_empty());
+        let lacks_memory = !fits || allowed < wanted || (needs_one && allowed == 0);
+        self.pass.lacks_memory |= is_limited && lacks_memory;
+        answer.is_full |= is_limited && may_read && !lacks_memory;
+        Ok(fetched)
     }
-    session.partitions.put_back(&unfinished);
-    pass
+}
+
+/// `max.partition.fetch.bytes`.
+fn limit_of(partition: &FetchPartition) -> usize {
+    partition.partition_max_bytes.max(0) as usize
+}
+
+/// Puts the records of an earlier read before those of the read that continued it.
+fn prepend(mut earlier: Fetched, more: &mut Fetched) {
+    append_records(&mut earlier.chunks, std::mem::take(&mut more.chunks));
+    more.chunks = earlier.chunks;
+    if let (Some(mut known), Some(aborted)) = (earlier.aborted, &mut more.aborted) {
+        // Both reads report a transaction that spans them.
+        aborted.retain(|it| it.first_offset >= earlier.next_offset || !known.contains(it));
+        known.append(aborted);
+        *aborted = known;
+    }
+    more.is_remote |= earlier.is_remote;
+    more.is_pending = false;
 }
 
 /// Whether the client has everything that it may read now.
@@ -190,28 +307,6 @@ fn resolve(ctx: &Context, topic: &TopicKey, partition: i32) -> Result<TopicIdPar
     let topic = found.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     topic.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     Ok(TopicIdPartition { topic_id: topic.id, partition })
-}
-
-async fn read_one(
-    ctx: &Context,
-    at: TopicIdPartition,
-    partition: &FetchPartition,
-    terms: FetchParameters<'_>,
-    room: usize,
-    at_least_one: bool,
-) -> Result<Fetched, ErrorCode> {
-    down_conversion::check(ctx, at, terms.version)?;
-    let read = FetchRead {
-        fetch_offset: partition.fetch_offset,
-        current_leader_epoch: epoch(partition.current_leader_epoch),
-        last_fetched_epoch: epoch(partition.last_fetched_epoch),
-        max_bytes: room.min(partition.partition_max_bytes.max(0) as usize),
-        at_least_one,
-        isolation: terms.isolation,
-        allows_follower: terms.version >= FOLLOWERS_FROM && is_in_sync(ctx, at),
-    };
-    let fetched = fetch_records(&ctx.state.replicas, at, read).await;
-    fetched.map_err(|error| as_known_in(terms.version, error.error_code()))
 }
 
 /// The error code, or a similar one that older clients know and after which they look for the

@@ -1,0 +1,53 @@
+/// The sizes of a node's largest buffers, in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MemoryBudgets {
+    /// The memory that the process may use, if it is known.
+    pub limit: Option<usize>,
+    /// `queued.max.request.bytes`.
+    pub requests: usize,
+    /// `queued.max.response.bytes`.
+    pub responses: usize,
+    pub recent_batches: usize,
+    /// Appends that are not written to their segments yet.
+    pub pending_appends: usize,
+    /// `log.cleaner.dedupe.buffer.size`.
+    pub compaction: usize,
+    /// `remote.cache.bytes`.
+    pub remote_cache: usize,
+    /// `remote.log.manager.copier.thread.pool.size` times [`Self::UPLOAD_BYTES`].
+    pub uploads: usize,
+    /// The schema registry accepts no new schemas once the stored ones take this much memory.
+    pub schemas: usize,
+    /// Unread responses of the console, the schema registry and the REST proxy.
+    pub http_responses: usize,
+    pub proxy_requests: usize,
+}
+
+const MIB: usize = 1 << 20;
+
+impl MemoryBudgets {
+    /// The approximate memory of one upload to object storage.
+    pub const UPLOAD_BYTES: usize = 32 * MIB;
+    pub const HTTP_RESPONSES_MAX: usize = 128 * MIB;
+    pub const PROXY_REQUESTS_MAX: usize = 192 * MIB;
+
+    /// The defaults for a memory limit. From 512 MiB on, they add up to at most 15/16 of it.
+    pub fn within(limit: Option<usize>) -> MemoryBudgets {
+        let part = |divisor: usize, min_mib: usize, max_mib: usize| {
+            limit.map_or(max_mib * MIB, |limit| (limit / divisor).clamp(min_mib * MIB, max_mib * MIB))
+        };
+        MemoryBudgets {
+            limit,
+            requests: part(4, 16, 512),
+            responses: part(8, 8, 512),
+            recent_batches: part(32, 1, 64),
+            pending_appends: part(32, 1, 64),
+            compaction: part(16, 1, 128),
+            remote_cache: part(16, 32, 256),
+            uploads: part(16, 32, 320) / Self::UPLOAD_BYTES * Self::UPLOAD_BYTES,
+            schemas: limit.map_or(usize::MAX, |limit| limit / 8),
+            http_responses: part(16, 16, Self::HTTP_RESPONSES_MAX / MIB),
+            proxy_requests: part(8, 64, Self::PROXY_REQUESTS_MAX / MIB),
+        }
+    }
+}

@@ -1,0 +1,33 @@
+use std::sync::Arc;
+
+use raftsman_broker::api::BrokerState;
+use raftsman_net::NetworkMetrics;
+
+use super::page::{Label, Page};
+use super::table::{FETCH_MEMORY_WAITS, MEMORY_BUDGET, MEMORY_BUDGET_USED, MEMORY_LIMIT, STALLED_CONNECTIONS};
+use crate::memory::{PROXY_REQUESTS, RESPONSES};
+
+pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<NetworkMetrics>]) {
+    let (sizes, responses) = (&broker.config.memory, &broker.responses);
+    let (recent_batches, pending_appends) = broker.replicas.measure_memory();
+    let mut budgets = vec![
+        ("requests", sizes.requests, networks.iter().map(|network| network.request_bytes()).sum()),
+        ("responses", responses.limit(), responses.used()),
+        ("recent_batches", sizes.recent_batches, recent_batches),
+        ("pending_appends", sizes.pending_appends, pending_appends),
+        ("http_responses", sizes.http_responses, RESPONSES.used()),
+        ("proxy_requests", sizes.proxy_requests, PROXY_REQUESTS.used()),
+    ];
+    budgets.extend(broker.replicas.measure_bucket().map(|it| ("remote_cache", sizes.remote_cache, it.cache_bytes)));
+    if let Some(limit) = sizes.limit {
+        page.value(&MEMORY_LIMIT, limit);
+    }
+    for (name, size, _) in &budgets {
+        page.sample(&MEMORY_BUDGET, [Label::Text(name)], *size);
+    }
+    for (name, _, used) in &budgets {
+        page.sample(&MEMORY_BUDGET_USED, [Label::Text(name)], *used);
+    }
+    page.value(&FETCH_MEMORY_WAITS, responses.waits.get());
+    page.value(&STALLED_CONNECTIONS, responses.stalled_connections.get());
+}

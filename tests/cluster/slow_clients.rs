@@ -1,0 +1,195 @@
+//! Consumers that read slowly, or not at all, stay within a memory budget and hold up nobody.
+
+use std::io::{ErrorKind, Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use raftsman_protocol::{Request, RequestHeader, decode_response, encode_request};
+use raftsman_records::{BatchBuilder, Compression, split_batches};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_until};
+use raftsman_types::LeaderEpoch;
+
+use super::wire;
+
+const MIB: usize = 1 << 20;
+const TOPIC: &str = "t";
+const VERSION: i16 = 7;
+const USED: &str = "raftsman_memory_budget_used_bytes{budget=\"responses\"}";
+
+struct Broker {
+    cluster: ProcessCluster,
+    address: SocketAddr,
+    health: SocketAddr,
+    partitions: usize,
+}
+
+impl Broker {
+    fn start(partitions: usize, settings: &[(&str, &str)], launcher: &[&str]) -> Broker {
+        let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, settings));
+        let node = cluster.node(1);
+        let (address, health) = (node.client_address, node.free_address());
+        node.set("health.listener", &health.to_string());
+        node.launch_through(launcher);
+        cluster.start_nodes();
+        cluster.tools().create_topic(TOPIC, partitions, 1);
+        Broker { cluster, address, health, partitions }
+    }
+
+    /// Appends a batch of one record.
+    fn produce(&self, partition: usize, bytes: usize) {
+        let mut batch = BatchBuilder::new(Compression::None);
+        batch.append(-1, None, Some(&vec![7; bytes]), &[]);
+        let data =
+            PartitionProduceData { index: partition as i32, records: Some(batch.build(0, LeaderEpoch::NONE).into()) };
+        let topic = TopicProduceData { name: TOPIC.into(), partition_data: vec![data], ..Default::default() };
+        let request =
+            frame(&ProduceRequest { acks: 1, timeout_ms: 30_000, topic_data: vec![topic], ..Default::default() });
+        wait_until("a batch to be accepted", PATIENCE, || {
+            let mut stream = wire::connect(self.address);
+            stream.write_all(&request).expect("the request is read");
+            let response = wire::answer(&mut stream).expect("the producer is served");
+            let (_, response) = decode_response::<ProduceRequest>(response.into(), VERSION).expect("it is valid");
+            response.responses[0].partition_responses[0].error_code == 0
+        });
+    }
+
+    fn metric(&self, series: &str) -> usize {
+        let page = http::get(self.health, "/metrics");
+        let value = page.lines().find_map(|line| line.strip_prefix(series)?.trim().parse().ok());
+        value.unwrap_or_else(|| panic!("no {series} in {page}"))
+    }
+}
+
+fn frame<R: Request>(request: &R) -> Bytes {
+    let header = RequestHeader { api_key: R::KEY.code(), api_version: VERSION, correlation_id: 1, client_id: None };
+    encode_request(&header, request).expect("the request is valid").into_contiguous()
+}
+
+/// Replays the topic with the default fetch sizes of clients.
+struct Consumer {
+    stream: TcpStream,
+    offsets: Vec<i64>,
+    received: Vec<u8>,
+    responses_with_records: usize,
+}
+
+impl Consumer {
+    fn start(broker: &Broker) -> Consumer {
+        let (stream, offsets) = (wire::connect(broker.address), vec![0; broker.partitions]);
+        stream.set_nonblocking(true).expect("a socket can be non-blocking");
+        let mut consumer = Consumer { stream, offsets, received: Vec::new(), responses_with_records: 0 };
+        consumer.fetch();
+        consumer
+    }
+
+    fn fetch(&mut self) {
+        let from = |(partition, fetch_offset): (i32, &i64)| FetchPartition {
+            partition,
+            fetch_offset: *fetch_offset,
+            partition_max_bytes: MIB as i32,
+            ..Default::default()
+        };
+        let partitions = (0..).zip(&self.offsets).map(from).collect();
+        let topics = vec![FetchTopic { topic: TOPIC.into(), partitions, ..Default::default() }];
+        let request =
+            FetchRequest { topics, max_wait_ms: 500, min_bytes: 1, max_bytes: 50 << 20, ..Default::default() };
+        self.stream.write_all(&frame(&request)).expect("the request is read");
+    }
+
+    /// Reads at most this many bytes. Fetches again after a whole response.
+    fn read(&mut self, bytes: usize) {
+        match (&self.stream).take(bytes as u64).read_to_end(&mut self.received) {
+            Ok(read) => assert_eq!(read, bytes, "the broker has closed the connection of a consumer that reads"),
+            Err(error) => assert_eq!(error.kind(), ErrorKind::WouldBlock, "{error}"),
+        }
+        if self
+            .received
+            .first_chunk()
+            .is_none_or(|length| self.received.len() < 4 + u32::from_be_bytes(*length) as usize)
+        {
+            return;
+        }
+        let response = Bytes::from(std::mem::take(&mut self.received)).slice(4..);
+        let (_, response) = decode_response::<FetchRequest>(response, VERSION).expect("the response is valid");
+        let before = self.records();
+        for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
+            assert_eq!(partition.error_code, 0);
+            let offset = &mut self.offsets[partition.partition_index as usize];
+            for batch in split_batches(partition.records.unwrap_or_default().into_contiguous(), false) {
+                assert_eq!(batch.expect("the batch is whole").base_offset(), *offset);
+                *offset += 1;
+            }
+        }
+        self.responses_with_records += usize::from(self.records() > before);
+        self.fetch();
+    }
+
+    fn records(&self) -> usize {
+        self.offsets.iter().sum::<i64>() as usize
+    }
+}
+
+#[test]
+fn consumers_that_never_read_hold_up_neither_producers_nor_other_consumers() {
+    // A batch is larger than the kernel's buffers, and two exhaust the budget.
+    let settings = [
+        ("queued.max.response.bytes", "20000000"),
+        ("queued.max.request.bytes", "1000000"),
+        ("message.max.bytes", "20000000"),
+    ];
+    let broker = Broker::start(1, &settings, &[]);
+    broker.produce(0, 12_000_000);
+    let never_read = Vec::from_iter((0..3).map(|_| Consumer::start(&broker)));
+    wait_until("a fetch to wait for memory", PATIENCE, || broker.metric("raftsman_fetch_memory_waits_total ") > 0);
+    assert!(broker.metric(USED) < 36_000_000);
+    assert_eq!(broker.metric("raftsman_memory_budget_bytes{budget=\"responses\"}"), 20_000_000);
+    broker.produce(0, 100_000);
+    let mut consumer = Consumer::start(&broker);
+    wait_until("the other consumer to read everything", PATIENCE, || {
+        consumer.read(16 * MIB);
+        consumer.records() == 2
+    });
+    assert!(broker.metric("raftsman_network_stalled_connections_total ") > 0);
+    drop((never_read, consumer));
+    wait_until("all memory to be released", PATIENCE, || broker.metric(USED) == 0);
+}
+
+#[test]
+#[ignore = "long: 200 consumers read 1 MB/s each for half a minute"]
+fn two_hundred_slow_consumers_advance_on_a_broker_with_512_mib() {
+    for batch_bytes in [100_000, 1_000_000] {
+        let mut broker = Broker::start(50, &[], &["prlimit", "--core=0", &format!("--data={}", 512 * MIB)]);
+        (0..100_000_000 / batch_bytes).for_each(|batch| broker.produce(batch % 50, batch_bytes));
+        assert_eq!(broker.metric("raftsman_memory_limit_bytes "), 512 * MIB);
+        let _never_read = Vec::from_iter((0..20).map(|_| Consumer::start(&broker)));
+        let mut consumers = Vec::from_iter((0..200).map(|_| Consumer::start(&broker)));
+        let (began, mut resident, mut used) = (Instant::now(), 0, 0);
+        for tick in 1.. {
+            consumers.iter_mut().for_each(|consumer| consumer.read(100_000));
+            if tick % 10 == 0 {
+                resident = resident.max(broker.metric("process_resident_memory_bytes "));
+                used = used.max(broker.metric(USED));
+            }
+            if tick >= 150 && consumers.iter().all(|consumer| consumer.responses_with_records >= 3) {
+                break;
+            }
+            assert!(tick < 3_000, "a consumer does not advance");
+            std::thread::sleep((began + tick * Duration::from_millis(100)).saturating_duration_since(Instant::now()));
+        }
+        let mut read = Vec::from_iter(consumers.iter().map(|consumer| consumer.records() * batch_bytes / MIB));
+        read.sort_unstable();
+        println!(
+            "batches of {batch_bytes} bytes: each consumer read {} to {} MiB in {:.0?}; at most {} MiB were resident, and \
+             {} MiB in responses",
+            read[0],
+            read[199],
+            began.elapsed(),
+            resident / MIB,
+            used / MIB
+        );
+        assert!(broker.cluster.node(1).is_running() && resident < 384 * MIB && used <= 80 * MIB);
+    }
+}
