@@ -38,6 +38,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
+      - alert: RaftsmanBrokerDemoted
+        expr: max by (broker, resource) (raftsman_broker_demotion_delay_ms) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.broker }} is demoted because its {{ $labels.resource }} causes delays of {{ $value }} ms: other brokers lead its partitions, and it has left the ISRs that can spare it"
       - alert: RaftsmanDirectoryFailed
         expr: raftsman_log_directory_offline == 1
         labels: {severity: critical}
@@ -76,6 +82,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Link {{ $labels.link }} has stopped copying {{ $labels.topic }}: raftsman link describe shows the remedy"
+      - alert: RaftsmanLinkIncomplete
+        expr: raftsman_link_problems != 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Link {{ $labels.link }} leaves out topics, records or group offsets, or cannot read its source: raftsman link describe shows the cause"
       - alert: RaftsmanLinkSourceUnavailable
         expr: max by (link) (raftsman_link_last_response_age_seconds and on (link, topic) raftsman_link_partitions{state=~"following|checking|promoting|unavailable"}) > 60
         for: 1m
@@ -87,7 +99,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Link {{ $labels.link }} reaches its source, but cannot copy {{ $labels.topic }}: raftsman link describe shows the cause"
+          summary: "Link {{ $labels.link }} cannot copy {{ $labels.topic }}: raftsman link describe shows the cause"
       - alert: RaftsmanLinkOffsetsOld
         expr: raftsman_link_last_sync_age_seconds > 300
         labels: {severity: warning}
@@ -104,6 +116,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Retention and compaction are suspended ({{ $labels.cause }}), so disks fill up: raftsman health says what to do"
+      - alert: RaftsmanRecordsUnrecoverable
+        expr: raftsman_corrupt_ranges{state="unrecoverable"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has corrupt records of which no intact copy exists: raftsman health names them"
+      - alert: RaftsmanRepairStuck
+        expr: raftsman_corrupt_ranges{state="repairing"} > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair corrupt records: raftsman health says why"
+      - alert: RaftsmanCorruptionFound
+        expr: increase(raftsman_corrupt_segments_total[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found corrupt records within the last day: check its disks"
+      - alert: RaftsmanScrubOverdue
+        expr: raftsman_scrub_overdue > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} is not scrubbed in time: raise log.scrub.max.bytes.per.second"
       - alert: RaftsmanBackupOld
         expr: raftsman_backup_age_seconds > 2 * raftsman_backup_interval_seconds
         for: 5m

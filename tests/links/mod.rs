@@ -1,8 +1,11 @@
 //! Cluster links between real processes, managed with `raftsman link`.
 
+mod applications;
+mod drills;
 mod failures;
 mod kills;
 mod omissions;
 pub mod rig;
 mod security;
+mod streams;
 mod switching;

@@ -19,7 +19,12 @@ fn a_topic_that_cannot_be_created_fails_health_and_delays_the_promotion() {
     let waiting = new.wait_for_output("link promote east --timeout-ms 500", "Not everything");
     assert_has(&waiting, &["my.orders", "not finished"]);
     new.run("kafka-topics --delete --topic my_orders");
-    assert_has(&new.promote(""), &["Warning: not copied: taken, used: "]);
+    new.wait_for_row("my.orders 0 promoting 1");
+    assert_has(&new.failing_health_check(), &["Lag: unknown", "taken, used: This cluster already has"]);
+    new.assert_read_only("my.orders");
+    new.run("link exclude east --topic taken,used");
+    assert_has(&new.promote(""), &["1 topic of link east can now be written"]);
+    new.wait_for_output("link describe", "Topics in scope: 2 excluded, 1 promoted");
     assert_eq!(new.read("my.orders"), "0:a");
 }
 

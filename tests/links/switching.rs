@@ -14,7 +14,7 @@ fn topics_settings_and_offsets_follow_until_their_promotion() {
     old.write("other", "x");
     old.write("taken", "theirs");
     new.write("taken", "ours");
-    let topics = "--topics orders|later|taken --throttle 5MB";
+    let topics = "--topics orders|later|taken --exclude-topics tak.* --throttle 5MB";
     assert_has(&new.follow(&old, &format!("{topics} --dry-run")), &["orders 1", "Note: taken", "would mirror"]);
     assert_has(&new.run("link list"), &["no links"]);
     new.follow(&old, topics);

@@ -1,8 +1,11 @@
 //! Summarizes cluster links in the same way for `raftsman link`, `health`, the metrics and the console.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-pub use raftsman_protocol::messages::describe_links::{DescribedLink, DescribedMirror, DescribedMirrorPartition};
+pub use raftsman_protocol::messages::describe_links::{
+    DescribedLink, DescribedMirror, DescribedMirrorPartition, LinkNote,
+};
 use raftsman_types::listed;
 
 /// A source that has been silent for this long is unavailable, even if no request has failed yet.
@@ -18,9 +21,11 @@ pub struct Summary {
     pub read_only: usize,
     pub failed: usize,
     pub is_unavailable: bool,
-    /// `None` if the lag of any partition is unknown, or if no partition is read-only.
+    /// Whether the link's account has a problem outside its mirror topics.
+    pub is_incomplete: bool,
+    /// `None` if the lag of any partition is unknown, if no partition is read-only, or if a topic is not copied.
     pub lag: Option<i64>,
-    /// The greatest age of the source's last response.
+    /// The greatest age of the source's last response. `None` if it is unknown for any partition.
     pub last_response_age_ms: Option<i64>,
 }
 
@@ -29,13 +34,15 @@ impl Summary {
         let all = topics.iter().flat_map(|topic| &topic.partitions);
         let mirrors: Vec<_> = all.clone().filter(|partition| !is_writable(&partition.state)).collect();
         let lag = mirrors.iter().try_fold(0, |sum, partition| Some(known(partition.lag)?.saturating_add(sum)));
+        let age = mirrors.iter().try_fold(0, |age, partition| Some(known(partition.last_response_age_ms)?.max(age)));
         Summary {
+            is_incomplete: false,
             partitions: all.count(),
             read_only: mirrors.len(),
             failed: mirrors.iter().filter(|partition| partition.is_failed).count(),
             is_unavailable: mirrors.iter().any(|partition| is_unavailable(partition)),
             lag: lag.filter(|_| !mirrors.is_empty()),
-            last_response_age_ms: mirrors.iter().filter_map(|partition| known(partition.last_response_age_ms)).max(),
+            last_response_age_ms: age.filter(|_| !mirrors.is_empty()),
         }
     }
 
@@ -45,9 +52,14 @@ impl Summary {
 
     pub fn of_link(link: &DescribedLink) -> Summary {
         let topics = Summary::of_topics(&link.topics);
+        let lacks_topics = link.notes.iter().any(|note| note.is_problem && note.kind != "group-ahead");
         Summary {
             is_unavailable: topics.is_unavailable || link.sync_error.is_some(),
-            last_response_age_ms: topics.last_response_age_ms.or(known(link.last_sync_age_ms)),
+            is_incomplete: link.notes.iter().any(|note| note.is_problem),
+            lag: topics.lag.filter(|_| !lacks_topics && is_checked(link)),
+            last_response_age_ms: topics
+                .last_response_age_ms
+                .or(known(link.last_sync_age_ms).filter(|_| topics.read_only == 0)),
             ..topics
         }
     }
@@ -56,6 +68,7 @@ impl Summary {
     pub fn state<'a>(&self, stored: &'a str) -> &'a str {
         match stored {
             "following" if self.failed > 0 => "failed",
+            "following" if self.is_incomplete => "incomplete",
             "following" if self.is_unavailable => "unavailable",
             _ => stored,
         }
@@ -79,12 +92,58 @@ fn is_unavailable(partition: &DescribedMirrorPartition) -> bool {
     }
 }
 
-/// What keeps a link from copying, with the remedies. Empty if the link is healthy or only paused.
+/// Whether the link coordinator has compared the link with its source since it started. Until then, the account is unknown.
+pub fn is_checked(link: &DescribedLink) -> bool {
+    link.check_age_ms >= 0
+}
+
+/// Whether the last comparison started within this time.
+pub fn is_checked_within(link: &DescribedLink, time: Duration) -> bool {
+    u64::try_from(link.check_age_ms).is_ok_and(|ms| Duration::from_millis(ms) <= time)
+}
+
+/// Everything in the link's account that is missing or unknown, with the remedies. Empty if the link is
+/// healthy or only paused.
 pub fn problems(link: &DescribedLink) -> Vec<String> {
     let mut problems = messages(link, |partition| partition.is_failed || is_unavailable(partition));
+    problems.extend(problem_notes(link));
     let sync_error = link.sync_error.as_ref();
     problems.extend(sync_error.map(|error| format!("cannot copy topic settings and group offsets: {error}")));
+    if !is_checked(link) && sync_error.is_none() {
+        problems.push("the link has not compared its topics and groups with the source yet".to_owned());
+    }
     problems
+}
+
+/// The problems of topics and groups that the link does not copy.
+pub fn problem_notes(link: &DescribedLink) -> Vec<String> {
+    note_lines(link.notes.iter().filter(|note| note.is_problem))
+}
+
+/// How many topics and groups are in each state, as in "3 following, 1 excluded".
+pub fn totals(link: &DescribedLink) -> [String; 2] {
+    let (mut topics, mut groups) = (BTreeMap::new(), BTreeMap::new());
+    topics.extend(link.topics.iter().map(|topic| (&topic.name, Summary::of_topic(topic).state(&topic.state))));
+    groups.extend(link.following_groups.iter().map(|id| (id, "following")));
+    for note in link.notes.iter().filter(|note| !note.subject.is_empty()) {
+        match &*note.kind {
+            "group" | "group-ahead" => groups.insert(&note.subject, "with a problem"),
+            "excluded-group" => groups.insert(&note.subject, "excluded"),
+            "moved-group" => groups.insert(&note.subject, "moved"),
+            _ if note.is_problem => topics.insert(&note.subject, "with a problem"),
+            "excluded" | "deleted" => Some(*topics.entry(&note.subject).or_insert(&note.kind)),
+            _ => None,
+        };
+    }
+    [topics, groups].map(|states| {
+        let count = |state: &str| format!("{} {state}", states.values().filter(|it| **it == state).count());
+        match BTreeSet::from_iter(states.values().copied()) {
+            _ if !is_checked(link) => "unknown".to_owned(),
+            distinct if distinct.is_empty() && link.sync_error.is_some() => "unknown".to_owned(),
+            distinct if distinct.is_empty() => "none".to_owned(),
+            distinct => Vec::from_iter(distinct.into_iter().map(count)).join(", "),
+        }
+    })
 }
 
 /// The messages of the selected partitions. Partitions with the same state and message share a line.
@@ -106,10 +165,14 @@ pub fn messages(link: &DescribedLink, is_selected: fn(&DescribedMirrorPartition)
         .collect()
 }
 
-/// The notes whose kind is selected. Notes say what the link leaves out or waits for.
+/// The notes whose kind is selected, other than problems. Notes say what the link leaves out or waits for.
 pub fn notes(link: &DescribedLink, is_selected: fn(&str) -> bool) -> Vec<String> {
+    note_lines(link.notes.iter().filter(|note| !note.is_problem && is_selected(&note.kind)))
+}
+
+fn note_lines<'a>(notes: impl Iterator<Item = &'a LinkNote>) -> Vec<String> {
     let mut subjects: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for note in link.notes.iter().filter(|note| is_selected(&note.kind)) {
+    for note in notes {
         subjects.entry(&note.message).or_default().push(&note.subject);
     }
     subjects.into_iter().map(|(message, subjects)| note_text(&listed(subjects, SUBJECTS_SHOWN), message)).collect()
@@ -134,9 +197,10 @@ mod tests {
         for ((state, lag, age_ms), expected) in [
             (("following", 2, 70), ("following", Some(7), Some(70), 0)),
             (("promoted", -1, -1), ("following", Some(5), Some(10), 0)),
+            (("checking", -1, -1), ("following", None, None, 0)),
             (("paused", -1, 90_000), ("following", None, Some(90_000), 0)),
             (("following", -1, SILENCE_MS), ("unavailable", None, Some(SILENCE_MS), 1)),
-            (("unavailable", -1, -1), ("unavailable", None, Some(10), 1)),
+            (("unavailable", -1, -1), ("unavailable", None, None, 1)),
         ] {
             let partition = |state: &'static str, lag, last_response_age_ms| DescribedMirrorPartition {
                 state: state.into(),
@@ -156,5 +220,27 @@ mod tests {
             );
         }
         assert_eq!(Summary::of_link(&DescribedLink::default()).lag, None);
+    }
+
+    #[test]
+    fn a_topic_that_is_not_copied_makes_the_link_incomplete() {
+        let partitions = vec![DescribedMirrorPartition { state: "following".into(), lag: 0, ..Default::default() }];
+        let topics =
+            vec![DescribedMirror { name: "a".into(), state: "following".into(), partitions, ..Default::default() }];
+        let note = |kind: &'static str, is_problem| LinkNote {
+            kind: kind.into(),
+            subject: "b".into(),
+            is_problem,
+            ..Default::default()
+        };
+        for (note, check_age_ms, expected) in [
+            (note("excluded", false), 5, ("following", Some(0), 0, "1 excluded, 1 following")),
+            (note("name-taken", true), 5, ("incomplete", None, 1, "1 following, 1 with a problem")),
+            (note("setting", false), -1, ("following", None, 1, "unknown")),
+        ] {
+            let link = DescribedLink { topics: topics.clone(), notes: vec![note], check_age_ms, ..Default::default() };
+            let summary = Summary::of_link(&link);
+            assert_eq!((summary.state("following"), summary.lag, problems(&link).len(), &*totals(&link)[0]), expected);
+        }
     }
 }

@@ -5,7 +5,8 @@
 //!
 //! - Each partition's leader copies the records (`leader`, with one `fetcher` for each source broker).
 //! - One broker, the link coordinator, copies topics, settings and group offsets, and advances
-//!   promotions and failovers (`coordinator`, `offsets`). It stores nothing, so any broker can take over.
+//!   promotions and failovers (`coordinator`, `synchronizer`, `offsets`). It also accounts for every
+//!   source topic and group (`rules::account`). It stores nothing, so any broker can take over.
 //!
 //! Reading order: `rules` (pure), `running`, `leader`, `fetcher`, `source`, `coordinator`, `service`.
 
@@ -13,13 +14,19 @@ mod coordinator;
 mod fetcher;
 mod leader;
 mod offsets;
+mod rewind;
+mod round;
 mod rules;
 mod running;
 mod service;
 mod source;
 mod status;
+mod synchronizer;
 
+pub use raftsman_client::link_status::{Summary, problems};
 pub use rules::batches::read_batches;
+pub use rules::pages::pages;
 pub use rules::progress::link_coordinator;
 pub use running::{LinkHost, LocalCluster};
 pub use service::LinkService;
+pub use source::CredentialSettings;

@@ -29,7 +29,7 @@ pub(crate) async fn prepare(host: &LinkHost, request: &mut AlterLinkRequest) -> 
     let mut survey = source.survey(&mirrored, &mut notes).await?;
     let is_selected = |name: &Str| request.topics.is_empty() || request.topics.contains(name);
     survey.topics.retain(|name, _| is_selected(name));
-    notes.retain(|note| is_selected(&note.subject) && note.kind != NoteKind::Setting.name());
+    notes.retain(|note| is_selected(&note.subject) && note.is_problem);
     if let Some(unreadable) = notes.first() {
         return Err(format!("cannot read the source topic {}: {}", unreadable.subject, unreadable.message));
     }

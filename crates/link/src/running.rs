@@ -1,7 +1,6 @@
 //! What the tasks of a link share.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,6 +17,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 use crate::rules::copy::{Now, PartitionCopy};
+use crate::source::CredentialSettings;
 
 /// Sends requests within this broker's own cluster, as a node. Errors are messages for operators.
 pub trait LocalCluster: Send + Sync {
@@ -44,8 +44,7 @@ pub struct LinkHost {
     pub node_id: BrokerId,
     /// `link.sync.interval.ms`.
     pub sync_interval: Duration,
-    /// `link.config.dir`.
-    pub config_dir: Option<PathBuf>,
+    pub credentials: CredentialSettings,
     pub images: watch::Receiver<Arc<MetadataImage>>,
     pub replicas: ReplicaManager,
     pub cluster: Box<dyn LocalCluster>,
@@ -71,6 +70,10 @@ pub(crate) struct RunningLink {
     pub needs_lookup: Notify,
     /// `None` unless this broker is the link coordinator.
     pub sync: Mutex<Option<SyncStatus>>,
+    /// Notified when a user waits for the link coordinator's next comparison with the source.
+    pub needs_check: Notify,
+    /// What keeps the link coordinator from ending a rewind.
+    pub rewind_notes: Mutex<Vec<LinkNote>>,
     pub copied_bytes: Counter,
     /// When the rate limit allows the next fetch.
     pub next_fetch: Mutex<Instant>,
@@ -85,8 +88,13 @@ pub(crate) struct LedPartition {
 
 #[derive(Clone, Default)]
 pub(crate) struct SyncStatus {
-    /// The last complete round, or the first attempt. `None` while there is nothing to copy.
+    /// The end of this broker's last complete round. `None` while there is nothing to copy.
     pub synced_at: Option<Instant>,
+    /// The start of the first round after that one.
+    pub incomplete_since: Option<Instant>,
+    /// The start of the last round that has ended, with or without an error.
+    pub checked_at: Option<Instant>,
+    pub following_groups: Vec<Str>,
     pub error: Option<String>,
     pub notes: Vec<LinkNote>,
 }
@@ -101,6 +109,8 @@ impl RunningLink {
             source_addresses: Arc::default(),
             needs_lookup: Notify::new(),
             sync: Mutex::default(),
+            needs_check: Notify::new(),
+            rewind_notes: Mutex::default(),
             copied_bytes: Counter::default(),
             next_fetch: Mutex::new(Instant::now()),
             clock: SystemClock::start(),

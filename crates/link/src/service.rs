@@ -2,20 +2,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_metadata::{LinkSettings, MetadataImage, NoteKind};
+use raftsman_client::OffsetAt;
+use raftsman_client::link_status::is_checked_within;
+use raftsman_metadata::{LinkAction, LinkSettings, MetadataImage, NoteKind, features};
 use raftsman_net::runtime::{BoxFuture, boxed};
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkSync};
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink, LinkNote};
 use tokio::task::JoinSet;
 
 use crate::rules::note;
+use crate::rules::positions::may_start_late;
 use crate::running::{LinkHost, RunningLink};
 use crate::source::{Source, is_used};
 use crate::status::{add_reports, describe_link, describe_topic};
-use crate::{coordinator, leader};
+use crate::{coordinator, leader, rewind};
 
-/// How long `create` waits for the source cluster.
+/// How long `create` and `rewind` wait for the source cluster.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(25);
+
+/// How long `delete` waits for a comparison with the source, and how often it looks.
+const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(20);
+const ACCOUNT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A broker's part in all cluster links. Cheap to clone.
 #[derive(Clone)]
@@ -71,9 +78,12 @@ impl LinkService {
             .collect()
     }
 
-    /// All links and their topics, with only the partitions that this broker leads.
+    /// All links and their topics, with only the partitions that this broker leads. A link names its
+    /// coordinator only if that is this broker.
     pub fn local(&self) -> Vec<DescribedLink> {
-        self.led(None)
+        let mut links = self.led(None);
+        links.iter_mut().filter(|link| link.coordinator != self.host.node_id.0).for_each(|link| link.coordinator = -1);
+        links
     }
 
     fn led(&self, name: Option<&str>) -> Vec<DescribedLink> {
@@ -85,12 +95,32 @@ impl LinkService {
     }
 
     /// The named link or all links, with the reports of all brokers.
-    pub fn describe<'a>(&'a self, name: Option<&'a str>) -> BoxFuture<'a, Vec<DescribedLink>> {
+    async fn describe(&self, name: Option<&str>, starts_check: bool) -> Vec<DescribedLink> {
+        let image = self.host.image();
+        let mut links = self.described(&image, name);
+        add_reports(&self.host, &image, &mut links, starts_check).await;
+        links
+    }
+
+    fn start_check(&self, name: Option<&str>) {
+        for running in self.running.lock().iter().filter(|it| name.is_none_or(|name| name == &*it.name)) {
+            running.needs_check.notify_one();
+        }
+    }
+
+    /// The link after a new comparison with its source, or as it is if that takes too long.
+    pub fn checked<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Option<DescribedLink>> {
         Box::pin(async move {
-            let image = self.host.image();
-            let mut links = self.described(&image, name);
-            add_reports(&self.host, &image, &mut links).await;
-            links
+            let started = tokio::time::Instant::now();
+            loop {
+                let waited = started.elapsed();
+                self.start_check(Some(name));
+                let link = self.describe(Some(name), true).await.pop()?;
+                if is_checked_within(&link, waited) || waited > ACCOUNT_TIMEOUT {
+                    return Some(link);
+                }
+                tokio::time::sleep(ACCOUNT_POLL_INTERVAL).await;
+            }
         })
     }
 
@@ -98,7 +128,11 @@ impl LinkService {
     pub fn respond<'a>(&'a self, request: &'a DescribeLinksRequest) -> BoxFuture<'a, Vec<DescribedLink>> {
         Box::pin(async move {
             let (name, image) = (request.name.as_deref(), self.host.image());
-            let mut links = if request.is_local { self.led(name) } else { self.describe(name).await };
+            if request.starts_check {
+                self.start_check(name);
+            }
+            let mut links =
+                if request.is_local { self.led(name) } else { self.describe(name, request.starts_check).await };
             if request.includes_deleted {
                 let orphans = image
                     .mirrors
@@ -112,17 +146,23 @@ impl LinkService {
         })
     }
 
-    /// Connects to every broker of a new link's source, and adds what the controller has to know to the request.
+    /// Reads the source for `create` or `rewind`, and adds what the controller has to know to the request.
     ///
     /// # Errors
     /// The settings are invalid, or the source cluster cannot be read.
     pub fn prepare<'a>(&'a self, request: &'a mut AlterLinkRequest) -> BoxFuture<'a, Result<Vec<AlterNote>, String>> {
         Box::pin(async move {
             let late = |_| format!("the source cluster did not respond within {} s", CHECK_TIMEOUT.as_secs());
-            let notes = tokio::time::timeout(CHECK_TIMEOUT, self.check(request)).await.map_err(late)??;
+            let reading = async {
+                match LinkAction::from_name(&request.action) {
+                    Some(LinkAction::Rewind) => rewind::prepare(&self.host, request).await,
+                    _ => self.check(request).await,
+                }
+            };
+            let notes = tokio::time::timeout(CHECK_TIMEOUT, reading).await.map_err(late)??;
             Ok(notes
                 .into_iter()
-                .map(|LinkNote { kind, subject, message }| AlterNote { kind, subject, message })
+                .map(|LinkNote { kind, subject, message, .. }| AlterNote { kind, subject, message })
                 .collect())
         })
     }
@@ -133,16 +173,25 @@ impl LinkService {
             bootstrap_servers: request.bootstrap_servers.to_string(),
             topic_pattern: request.topic_pattern.to_string(),
             group_pattern: request.group_pattern.to_string(),
+            excluded_topics: request.excluded_topics.to_string(),
+            excluded_groups: request.excluded_groups.to_string(),
             skips_schemas: request.skips_schemas,
             copies_acls: request.copies_acls,
             copies_quotas: request.copies_quotas,
             ..Default::default()
         };
         settings.properties.0.extend(request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())));
-        let (source, mut notes) =
-            (Source::connect(&request.name, &settings, self.host.config_dir.clone()).await?, Vec::new());
+        let image = self.host.image();
+        let mut notes = Vec::from_iter(self.host.credentials.protect(&image, request)?);
+        let source = Source::connect(&self.host, &request.name, &settings).await?;
         let mut survey = source.survey(&[], &mut notes).await?;
-        source.add_promotions(&self.host.image(), &mut survey, &mut notes).await?;
+        source.add_promotions(&image, &mut survey, &mut notes).await?;
+        if let start_at @ (-1 | 1..) = request.start_at_ms {
+            features::check_link_option(&image, "a start position")?;
+            let new = survey.topics.values_mut().filter(|it| !image.topic_ids.contains_key(&*it.name));
+            let mut late: Vec<_> = new.filter(|it| may_start_late(it)).collect();
+            source.add_logs(&mut late, &|_| OffsetAt::from_timestamp(start_at)).await?;
+        }
         let groups = source.groups(false, &mut notes).await?;
         if groups.is_empty() {
             notes.push(note(NoteKind::Group, "", "The source lists no matching groups. The link sees only groups on which its user has the Describe permission."));
@@ -150,7 +199,7 @@ impl LinkService {
         notes.extend(
             groups.iter().filter_map(|group| Some(note(NoteKind::Group, &group.id, group.offsets.as_ref().err()?))),
         );
-        let topics = survey.topics.into_values().take(coordinator::TOPICS_PER_SYNC).collect();
+        let topics = survey.topics.into_values().collect();
         request.sync = LinkSync { source_cluster_id: survey.cluster_id, topics, ..Default::default() };
         source.add_access(&settings, &mut request.sync, &mut notes).await?;
         Ok(notes)

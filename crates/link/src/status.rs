@@ -1,13 +1,15 @@
 //! Describes links, from the metadata and from what each leader knows.
 
 use futures::future::join_all;
-use raftsman_metadata::{BrokerState, CopyFailure, Link, LinkState, MetadataImage, Mirror, TopicImage};
+use raftsman_metadata::{BrokerState, CopyFailure, Link, LinkState, MetadataImage, Mirror, NoteKind, TopicImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_links::{
     DescribeLinksRequest, DescribedLink, DescribedMirror, DescribedMirrorPartition,
 };
 use raftsman_types::TopicIdPartition;
 
+use crate::rules::account::{SourceUse, source_use};
+use crate::rules::note;
 use crate::rules::progress::link_coordinator;
 use crate::running::{LinkHost, RunningLink};
 
@@ -19,6 +21,13 @@ pub(crate) fn describe_link(
     running: Option<&RunningLink>,
 ) -> DescribedLink {
     let (settings, sync) = (&link.settings, running.and_then(|it| it.sync.lock().clone()).unwrap_or_default());
+    let (mirrors, mut notes) = (image.mirrors_of(link.id), sync.notes);
+    if mirrors.iter().any(|(_, mirror)| mirror.state.is_rewinding()) {
+        notes.extend(running.into_iter().flat_map(|it| it.rewind_notes.lock().clone()));
+    }
+    let late = mirrors.iter().filter(|(_, mirror)| mirror.offsets.iter().any(|it| it.start > 0));
+    notes
+        .extend(late.map(|(topic, _)| note(NoteKind::Start, &topic.name, "Records before --start-at are not copied.")));
     DescribedLink {
         name: Str::copy_from(name),
         state: link.state.name().into(),
@@ -34,22 +43,30 @@ pub(crate) fn describe_link(
         coordinator: link_coordinator(image).map_or(-1, |id| id.0),
         last_sync_age_ms: sync.synced_at.map_or(-1, |at| at.elapsed().as_millis() as i64),
         sync_error: sync.error.map(Str::from),
-        notes: sync.notes,
-        topics: image
-            .mirrors_of(link.id)
-            .into_iter()
-            .map(|(topic, mirror)| describe_topic(topic, mirror, running))
-            .collect(),
+        notes,
+        excluded_topics: Str::copy_from(&settings.excluded_topics),
+        excluded_groups: Str::copy_from(&settings.excluded_groups),
+        check_age_ms: match source_use(image, link) {
+            SourceUse::None => 0,
+            _ => sync.checked_at.map_or(-1, |at| at.elapsed().as_millis() as i64),
+        },
+        following_groups: sync.following_groups,
+        topics: mirrors.into_iter().map(|(topic, mirror)| describe_topic(topic, mirror, running)).collect(),
     }
 }
 
 pub(crate) fn describe_topic(topic: &TopicImage, mirror: &Mirror, running: Option<&RunningLink>) -> DescribedMirror {
     let mut partitions = Vec::new();
     for (index, partition) in &topic.partitions {
+        let offsets = mirror.offsets_of(*index);
         let mut status = DescribedMirrorPartition {
             index: *index,
             leader: partition.leader.map_or(-1, |id| id.0),
             complete_at_ms: mirror.complete_at.0,
+            start_offset: offsets.start,
+            common_end_offset: offsets.common_end,
+            old_end_offset: offsets.old_end,
+            new_end_offset: offsets.new_end,
             ..Default::default()
         };
         if mirror.state.is_writable() {
@@ -108,13 +125,18 @@ fn describe_copy(
 }
 
 /// Completes the descriptions with the reports of the other brokers.
-pub(crate) async fn add_reports(host: &LinkHost, image: &MetadataImage, links: &mut [DescribedLink]) {
+pub(crate) async fn add_reports(
+    host: &LinkHost,
+    image: &MetadataImage,
+    links: &mut [DescribedLink],
+    starts_check: bool,
+) {
     let name = match links {
         [] => return,
         [only] => Some(only.name.clone()),
         _ => None,
     };
-    let request = DescribeLinksRequest { name, is_local: true, includes_deleted: false };
+    let request = DescribeLinksRequest { name, is_local: true, starts_check, ..Default::default() };
     let others: Vec<_> = image
         .brokers
         .values()
@@ -145,6 +167,7 @@ fn merge(link: &mut DescribedLink, broker: i32, report: &DescribedLink) {
     if link.coordinator == broker {
         (link.last_sync_age_ms, link.sync_error, link.notes) =
             (report.last_sync_age_ms, report.sync_error.clone(), report.notes.clone());
+        (link.check_age_ms, link.following_groups) = (report.check_age_ms, report.following_groups.clone());
     }
     let is_writable = |state: &Str| LinkState::from_name(state).is_some_and(LinkState::is_writable);
     for reported in &report.topics {
@@ -168,10 +191,4 @@ fn merge(link: &mut DescribedLink, broker: i32, report: &DescribedLink) {
             }
         }
     }
-}
-
-/// The reports for the partitions of a topic.
-pub(crate) fn reports_of<'a>(link: &'a DescribedLink, topic: &str) -> Option<&'a [DescribedMirrorPartition]> {
-    let position = link.topics.binary_search_by(|it| (*it.name).cmp(topic)).ok()?;
-    Some(&link.topics[position].partitions)
 }

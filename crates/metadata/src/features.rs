@@ -124,6 +124,11 @@ pub fn has_generations(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
 }
 
+/// Whether the metadata may have demoted brokers.
+pub fn has_demotions(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
+}
+
 /// Whether a broker's version reports its logs of partitions without a leader. It does so at every finalized level.
 pub fn reports_logs(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 4
@@ -137,6 +142,35 @@ pub fn check_links(image: &MetadataImage) -> Result<(), &'static str> {
     let message = "This cluster does not support cluster links yet. Upgrade all nodes, then run: kafka-features \
                    --bootstrap-server HOST:PORT upgrade --feature raftsman.metadata.version=3";
     if image.feature_level(RAFTSMAN_METADATA_VERSION) >= 3 { Ok(()) } else { Err(message) }
+}
+
+/// Checks that a link may have exclusions.
+///
+/// # Errors
+/// The message for a user who asks for an exclusion.
+pub fn check_link_exclusions(image: &MetadataImage) -> Result<(), &'static str> {
+    let message = "Links in this cluster cannot exclude topics or groups yet. Upgrade all nodes, then run: \
+                   kafka-features --bootstrap-server HOST:PORT upgrade --feature raftsman.metadata.version=4";
+    if has_link_accounts(image) { Ok(()) } else { Err(message) }
+}
+
+/// Checks that a link may use `what`: a rewind, a start position, or credentials that are not in clear text.
+///
+/// # Errors
+/// The message for a user who asks for it.
+pub fn check_link_option(image: &MetadataImage, what: &str) -> Result<(), String> {
+    if has_link_accounts(image) {
+        return Ok(());
+    }
+    Err(format!(
+        "Links in this cluster do not support {what} yet. Upgrade all nodes, then run: kafka-features \
+         --bootstrap-server HOST:PORT upgrade --feature raftsman.metadata.version=4"
+    ))
+}
+
+/// Whether the metadata may have a link's exclusions, promotion IDs and deleted topics.
+pub fn has_link_accounts(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
 }
 
 /// Kafka's name for a level of `metadata.version`, as its tools print it.

@@ -13,6 +13,9 @@ numbered! {
     ///
     /// `Adopting` checks that an existing topic ends where it was promoted in the source cluster.
     /// `Recopying` aborts open transactions, and then an empty topic replaces the copy.
+    ///
+    /// A rewind has two steps: `Stopping` (reject writes, and record the log ends) and `Truncating`
+    /// (quarantine the records that the source does not have, and lower the group offsets).
     LinkState {
         Following = 1 "following",
         Paused = 2 "paused",
@@ -24,6 +27,8 @@ numbered! {
         FailedOver = 8 "failed-over",
         Adopting = 9 "adopting",
         Recopying = 10 "recopying",
+        Stopping = 11 "rewinding",
+        Truncating = 12 "rewinding",
     }
 }
 
@@ -38,6 +43,8 @@ numbered! {
         Recopy = 6 "recopy",
         Delete = 7 "delete",
         Sync = 8 "sync",
+        Exclude = 9 "exclude",
+        Rewind = 10 "rewind",
     }
 }
 
@@ -66,6 +73,33 @@ numbered! {
         Acl = 8 "acl",
         Quota = 9 "quota",
         Waiting = 10 "waiting",
+        Excluded = 11 "excluded",
+        ExcludedGroup = 12 "excluded-group",
+        MovedGroup = 13 "moved-group",
+        GroupAhead = 14 "group-ahead",
+        SourceGrew = 15 "source-grew",
+        Deleted = 16 "deleted",
+        Unchecked = 17 "unchecked",
+        Blocked = 18 "blocked",
+        Replicas = 20 "replicas",
+        Credentials = 21 "credentials",
+        Rewind = 22 "rewind",
+        Start = 23 "start",
+        Redelivery = 24 "redelivery",
+        RewindingGroup = 25 "rewinding-group",
+    }
+}
+
+impl NoteKind {
+    /// Whether the subject of such a note is a group ID.
+    pub fn is_about_group(self) -> bool {
+        matches!(self, Self::Group | Self::ActiveGroup | Self::ExcludedGroup | Self::MovedGroup | Self::GroupAhead)
+            || matches!(self, Self::Redelivery | Self::RewindingGroup)
+    }
+
+    /// Whether the subject of such a note is a topic name. An empty subject means the whole link.
+    pub fn is_about_topic(self) -> bool {
+        !self.is_about_group() && !matches!(self, Self::Unreachable | Self::Acl | Self::Quota)
     }
 }
 
@@ -88,6 +122,10 @@ impl LinkState {
         matches!(self, Self::Promoting | Self::Sealing)
     }
 
+    pub fn is_rewinding(self) -> bool {
+        matches!(self, Self::Stopping | Self::Truncating)
+    }
+
     pub fn aborts_transactions(self) -> bool {
         matches!(self, Self::Aborting | Self::Recopying)
     }
@@ -101,6 +139,7 @@ impl LinkState {
             (LinkAction::Failover, _) => Self::FailingOver,
             (LinkAction::Recopy, _) => Self::Recopying,
             (LinkAction::Promote | LinkAction::Pause, Self::Adopting | Self::Recopying) => return None,
+            (LinkAction::Promote | LinkAction::Pause, Self::Stopping | Self::Truncating) => return None,
             (LinkAction::Promote, Self::Following | Self::Paused) => Self::Promoting,
             (LinkAction::Pause, _) => Self::Paused,
             (LinkAction::Resume, Self::Paused | Self::Promoting | Self::Sealing) => Self::Following,
@@ -116,7 +155,8 @@ impl LinkState {
                 | (Self::Sealing, Self::Promoting | Self::Promoted)
                 | (Self::FailingOver, Self::Aborting)
                 | (Self::Aborting, Self::FailedOver)
-                | (Self::Adopting | Self::Recopying, Self::Following)
+                | (Self::Stopping, Self::Truncating)
+                | (Self::Adopting | Self::Recopying | Self::Truncating, Self::Following)
         )
     }
 }
@@ -129,7 +169,11 @@ impl CopyFailure {
         let cause = match self {
             Self::SourceDeleted => return format!("The topic was deleted in the source cluster. {keep}"),
             Self::SourceTruncated => "The source has lost records that were already copied.",
-            Self::Diverged => "The source and this copy have different records at the same offsets.",
+            Self::Diverged => &format!(
+                "The source and this copy have different records at the same offsets. If the source has failed over \
+                 from this cluster, {} quarantines the newer records here and follows the source.",
+                command("rewind")
+            ),
             Self::SourceExpired => &format!(
                 "The source deleted records before they were copied. To delete the older records here too, and continue \
                  at the source's log start, run {}.",

@@ -6,8 +6,8 @@ use raftsman_types::{
 
 use crate::features::FeatureRange;
 use crate::{
-    Acl, BrokerRegistration, ConfigResource, DelegationToken, Durability, Generations, KafkaOrigin, Link, Mirror,
-    PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog, TokenDigest,
+    Acl, BrokerRegistration, ConfigResource, DelegationToken, DeletedMirror, Demotion, Durability, Generations,
+    KafkaOrigin, Link, Mirror, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog, TokenDigest,
 };
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of
@@ -76,6 +76,11 @@ pub enum MetadataRecord {
         broker: BrokerId,
         generations: Arc<Generations>,
     },
+    /// A broker was demoted, or its demotion ended if `demotion` is `None`.
+    SetDemotion {
+        broker: BrokerId,
+        demotion: Option<Demotion>,
+    },
     /// A topic was created. `CreatePartition` records add its partitions.
     CreateTopic {
         name: Arc<str>,
@@ -132,6 +137,12 @@ pub enum MetadataRecord {
     SetMirror {
         topic_id: TopicId,
         mirror: Arc<Mirror>,
+    },
+    /// A topic that a link made writable was deleted, or is to be copied again if `mirror` is `None`.
+    SetDeletedMirror {
+        link_id: Uuid,
+        topic: Arc<str>,
+        mirror: Option<Arc<DeletedMirror>>,
     },
     /// A dynamic setting was set, or removed if `value` is `None`.
     SetConfig {
@@ -204,6 +215,7 @@ impl Link {
         let properties = settings.properties.0.iter().map(|(key, value)| key.len() + value.len() + 2 * NUMBER);
         let texts = [&settings.bootstrap_servers, &settings.topic_pattern, &settings.group_pattern].map(String::len);
         properties.chain(texts).sum::<usize>()
+            + (settings.excluded_topics.len() + settings.excluded_groups.len() + 2 * NUMBER)
             + self.source_cluster_id.len()
             + self.owner.to_string().len()
             + 16 * NUMBER
@@ -213,7 +225,7 @@ impl Link {
 impl Mirror {
     fn size_bound(&self) -> usize {
         let ends: usize = self.ends.iter().map(|end| 3 + end.aborted_producers.len()).sum();
-        self.link.len() + 3 * ID + (ends + 2 * self.failures.len() + 4) * NUMBER
+        self.link.len() + 3 * ID + NUMBER + (ends + 7 * self.offsets.len() + 2 * self.failures.len() + 4) * NUMBER
     }
 }
 
@@ -275,6 +287,9 @@ impl MetadataRecord {
                     resource.name.len() + key.len() + value.as_ref().map_or(0, |value| value.len()) + 4 * NUMBER
                 }
                 MetadataRecord::SetLink { name, link } => name.len() + link.as_deref().map_or(0, Link::size_bound),
+                MetadataRecord::SetDeletedMirror { topic, mirror, .. } => {
+                    topic.len() + 2 * ID + (mirror.as_ref().map_or(0, |it| it.ends.len()) + 3) * NUMBER
+                }
                 MetadataRecord::SetMirror { mirror, .. } => mirror.size_bound(),
                 _ => 4 * NUMBER,
             }

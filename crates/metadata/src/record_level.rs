@@ -6,7 +6,7 @@
 //! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, `TakeOver`, ACLs, SCRAM credentials, delegation tokens |
 //! | 2 | remote logs, deleted topics |
 //! | 3 | cluster links, mirror topics |
-//! | 4 | generations of log directories |
+//! | 4 | demotions, exclusions, promotion IDs, start positions, rewinds and deleted topics of links; generations of log directories |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
@@ -16,9 +16,9 @@
 use raftsman_types::{ScramCredential, ScramMechanism};
 
 use crate::{
-    Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Durability, KafkaOrigin,
-    Link, LinkSettings, Listener, MetadataRecord, Mirror, MirrorEnd, PartitionChange, PartitionImage, QuotaEntity,
-    QuotaKind, RecoveryState, RemoteLog, RemoteLogUse,
+    Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Demotion, Durability,
+    KafkaOrigin, Link, LinkSettings, Listener, MetadataRecord, Mirror, MirrorEnd, PartitionChange, PartitionImage,
+    QuotaEntity, QuotaKind, RecoveryState, RemoteLog, RemoteLogUse, SlowResource, Slowness,
 };
 
 impl MetadataRecord {
@@ -83,7 +83,12 @@ impl MetadataRecord {
             | Self::SetAbandonedFolder { topic_id: _, deleted_at: _ } => 2,
             Self::SetLink { name: _, link } => link.as_deref().map_or(3, link_level),
             Self::SetMirror { topic_id: _, mirror } => mirror_level(mirror),
+            Self::SetDeletedMirror { link_id: _, topic: _, mirror: _ } => 4,
             Self::SetGenerations { broker: _, generations: _ } => 4,
+            Self::SetDemotion { broker: _, demotion: None | Some(Demotion {
+                slowness: Slowness { resource: SlowResource::Disk | SlowResource::Cpu, delay_ms: _, peer_delay_ms: _ },
+                quiet_period_ms: _, stays_in_sync: _,
+            }) } => 4,
             Self::RegisterBroker(registration) => registration_level(registration),
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),
         }
@@ -116,16 +121,22 @@ fn link_level(link: &Link) -> i16 {
     let Link { id: _, epoch: _, state: _, source_cluster_id: _, owner: _, owner_address: _, settings } = link;
     let LinkSettings {
         bootstrap_servers: _, properties: _, topic_pattern: _, group_pattern: _, skips_schemas: _, copies_acls: _,
-        copies_quotas: _, bytes_per_second: _,
+        copies_quotas: _, bytes_per_second: _, excluded_topics, excluded_groups,
     } = settings;
+    if !excluded_topics.is_empty() || !excluded_groups.is_empty() {
+        return 4;
+    }
     3
 }
 
 #[rustfmt::skip]
 fn mirror_level(mirror: &Mirror) -> i16 {
     let Mirror {
-        link: _, link_id: _, source_topic_id: _, state: _, epoch: _, failures: _, complete_at: _,
-        accepts_gaps: _, ends,
+        link: _, link_id: _, source_topic_id: _, state, epoch: _, failures: _, complete_at: _,
+        accepts_gaps: _, ends, promotion, offsets,
     } = mirror;
+    if *promotion != 0 || !offsets.is_empty() || state.is_rewinding() {
+        return 4;
+    }
     ends.first().map_or(3, |MirrorEnd { offset: _, source_offset: _, aborted_producers: _ }| 3)
 }

@@ -13,7 +13,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, WallTime}
 
 use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{
-    Activation, BrokerRegistration, BrokerState, ConfigResource, EntryOutcome, MetadataEntry, MetadataImage,
+    Activation, BrokerRegistration, BrokerState, ConfigResource, Demotion, EntryOutcome, MetadataEntry, MetadataImage,
     MetadataRecord, Mirror, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings, TopicImage,
 };
 
@@ -78,6 +78,7 @@ impl MetadataImage {
             MetadataRecord::SetGenerations { broker, generations } => {
                 set(&mut self.generations, *broker, self.brokers.contains_key(broker).then(|| generations.clone()));
             }
+            MetadataRecord::SetDemotion { broker, demotion } => self.set_demotion(*broker, *demotion),
             MetadataRecord::FenceBroker { broker, broker_epoch } => {
                 self.set_broker_state(*broker, *broker_epoch, BrokerState::Fenced);
             }
@@ -108,7 +109,10 @@ impl MetadataImage {
             MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => {
                 set(&mut self.abandoned_folders, *topic_id, *deleted_at);
             }
-            MetadataRecord::SetLink { name, link } => set(&mut self.links, name.clone(), link.clone()),
+            MetadataRecord::SetLink { name, link } => self.set_link(name, link.as_ref()),
+            MetadataRecord::SetDeletedMirror { link_id, topic, mirror } => {
+                set(&mut self.deleted_mirrors, (*link_id, topic.clone()), mirror.clone());
+            }
             MetadataRecord::SetMirror { topic_id, mirror } => self.set_mirror(*topic_id, mirror),
             MetadataRecord::SetQuota { entity, kind, value } => self.set_quota(entity, *kind, *value)?,
             MetadataRecord::SetConfig { resource, key, value } => self.set_config(resource, key, value.as_ref()),
@@ -163,6 +167,9 @@ impl MetadataImage {
         if let Some(before) = self.broker_epoch(registration.id) {
             let now = registration.broker_epoch;
             ensure!(now >= before, "epoch of broker {} must never fall: {before} to {now}", registration.id);
+            if now > before {
+                self.demotions.remove(&registration.id);
+            }
         }
         self.brokers.insert(registration.id, registration.clone());
         Ok(())
@@ -172,8 +179,13 @@ impl MetadataImage {
         if self.broker_epoch(broker) == Some(broker_epoch) {
             self.brokers.remove(&broker);
             self.generations.remove(&broker);
+            self.demotions.remove(&broker);
             self.configs.remove(&ConfigResource::broker(broker));
         }
+    }
+
+    fn set_demotion(&mut self, broker: BrokerId, demotion: Option<Demotion>) {
+        set(&mut self.demotions, broker, demotion.filter(|_| self.brokers.contains_key(&broker)));
     }
 
     fn set_broker_state(&mut self, broker: BrokerId, broker_epoch: BrokerEpoch, state: BrokerState) {
@@ -238,8 +250,18 @@ impl MetadataImage {
         Ok(())
     }
 
+    fn set_link(&mut self, name: &Arc<str>, link: Option<&Arc<crate::Link>>) {
+        if let Some(link_id) = self.links.get(name).filter(|_| link.is_none()).map(|deleted| deleted.id) {
+            for topic in self.deleted_mirrors_of(link_id).map(|(topic, _)| topic.clone()).collect::<Vec<_>>() {
+                self.deleted_mirrors.remove(&(link_id, topic));
+            }
+        }
+        set(&mut self.links, name.clone(), link.cloned());
+    }
+
     fn set_mirror(&mut self, topic_id: TopicId, mirror: &Arc<Mirror>) {
-        if self.topics.contains_key(&topic_id) {
+        if let Some(topic) = self.topics.get(&topic_id) {
+            self.deleted_mirrors.remove(&(mirror.link_id, topic.name.clone()));
             self.mirrors.insert(topic_id, mirror.clone());
         }
     }

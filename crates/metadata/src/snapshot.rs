@@ -88,9 +88,10 @@ impl MetadataImage {
 
     fn records_of_brokers(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
         let registrations = self.brokers.values().map(|broker| MetadataRecord::RegisterBroker(broker.clone()));
-        registrations.chain(self.generations.iter().map(|(broker, generations)| MetadataRecord::SetGenerations {
-            broker: *broker,
-            generations: generations.clone(),
+        let demotions = self.demotions.iter();
+        let demotions = demotions.map(|(id, it)| MetadataRecord::SetDemotion { broker: *id, demotion: Some(*it) });
+        registrations.chain(demotions).chain(self.generations.iter().map(|(broker, generations)| {
+            MetadataRecord::SetGenerations { broker: *broker, generations: generations.clone() }
         }))
     }
 
@@ -101,7 +102,12 @@ impl MetadataImage {
             .map(|(name, link)| MetadataRecord::SetLink { name: name.clone(), link: Some(link.clone()) });
         let mirrors =
             self.mirrors.iter().map(|(id, mirror)| MetadataRecord::SetMirror { topic_id: *id, mirror: mirror.clone() });
-        links.chain(mirrors).collect()
+        let deleted = self.deleted_mirrors.iter().map(|((link_id, topic), mirror)| MetadataRecord::SetDeletedMirror {
+            link_id: *link_id,
+            topic: topic.clone(),
+            mirror: Some(mirror.clone()),
+        });
+        links.chain(mirrors).chain(deleted).collect()
     }
 
     /// Creates and deletes each deleted topic in turn. That has to precede the live topics, which may

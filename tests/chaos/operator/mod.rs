@@ -3,12 +3,14 @@
 //! brokers' defaults are destructive, so a replica that acts on the wrong settings loses data.
 //!
 //! Reading order: [`model`] (what must be readable), [`plan`] (the [`steps`] of a seed), [`actions`],
-//! [`machines`] and [`stale_data`] (how steps are carried out), [`checks`].
+//! [`machines`] and [`stale_data`] (how steps are carried out), [`checks`]. [`migration`] has its own
+//! model, for the workflows around a cluster link.
 
 mod actions;
 mod checks;
 mod links;
 mod machines;
+mod migration;
 mod model;
 mod offsets;
 mod plan;
@@ -27,6 +29,7 @@ use raftsman_testkit::{Need, require, target};
 use super::campaign::{chosen, number, words_of};
 use actions::Operator;
 use machines::Machines;
+use migration::Episode;
 use model::Model;
 use plan::{OPERATIONS, Operation, plan};
 use steps::{Fault, Step};
@@ -37,6 +40,12 @@ const BACKGROUND_WORK: Duration = Duration::from_millis(300);
 
 fn run(seed: u64, operations: &[Operation]) {
     println!("{}", command(seed, operations));
+    if operations.contains(&Operation::LinkWorkflows) {
+        migration::run(seed, &migration::EPISODES);
+        if operations.len() == 1 {
+            return;
+        }
+    }
     let mut machines = Machines::start(if seed.is_multiple_of(2) { "delete" } else { "compact,delete" }, operations);
     let (mut operator, began) = (Operator::new(&machines), Instant::now());
     let result = catch_unwind(AssertUnwindSafe(|| {
@@ -163,6 +172,17 @@ fn a_node_with_outdated_or_truncated_files_rejoins() {
 #[ignore = "long: runs two clusters"]
 fn linked_topics_are_complete_after_each_switch() {
     run(1, &[Operation::LinkPromote, Operation::LinkFailover]);
+}
+
+#[test]
+fn a_promotion_after_a_cancelled_one_or_a_trial_misses_nothing() {
+    migration::run(1, &[Episode::Cancel, Episode::Trial]);
+}
+
+#[test]
+#[ignore = "long: waits for a dozen promotions"]
+fn every_link_workflow_ends_in_a_complete_promotion() {
+    run(1, &[Operation::LinkWorkflows]);
 }
 
 #[test]

@@ -46,6 +46,8 @@ pub enum Operation {
     LinkPromote,
     /// The same, but the second cluster takes over during an open transaction.
     LinkFailover,
+    /// The episodes of `migration`, which run on two clusters of their own.
+    LinkWorkflows,
     /// Directories of a node go back to a snapshot while the other nodes run.
     Snapshot,
     /// The same while all nodes are stopped. The restored node starts first, with one other node.
@@ -75,6 +77,7 @@ pub const OPERATIONS: &[(&str, Operation)] = &[
     ("restore-cluster", Operation::RestoreCluster),
     ("link-promote", Operation::LinkPromote),
     ("link-failover", Operation::LinkFailover),
+    ("link-workflows", Operation::LinkWorkflows),
     ("snapshot", Operation::Snapshot),
     ("snapshot-outage", Operation::SnapshotOutage),
     ("lost-tail", Operation::LostTail),
@@ -149,6 +152,7 @@ impl Planner<'_> {
             }
             Operation::MissingDisk => self.remove_disk(topic),
             Operation::LinkPromote | Operation::LinkFailover => self.link(topic, operation == Operation::LinkFailover),
+            Operation::LinkWorkflows => {}
             Operation::RestoreTopic => self.restore_topic(topic),
             Operation::RestoreCluster => {
                 self.step([Action::RestoreCopy(topic)]);

@@ -1,11 +1,14 @@
-use raftsman_client::Client;
-use raftsman_client::link_status::problems;
+use std::time::Duration;
+
+use raftsman_client::link_status::{DescribedLink, is_checked, problems};
+use raftsman_client::{Client, ClientError};
 use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
 
 use crate::link::describe::headline;
 
 const ERRORS_PER_LINK: usize = 10;
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The report's lines about cluster links.
 #[derive(Debug, Default)]
@@ -16,7 +19,7 @@ pub struct Links {
 
 pub async fn ask(server: &Client, deadline: Instant) -> Links {
     let mut report = Links::default();
-    match timeout_at(deadline, server.describe_links(None)).await {
+    match timeout_at(deadline, checked_links(server, deadline)).await {
         Ok(Ok(links)) => {
             for link in &links {
                 report.summaries.push(headline(link));
@@ -31,4 +34,16 @@ pub async fn ask(server: &Client, deadline: Instant) -> Links {
         Err(_) => report.errors.push("Links unknown: the request timed out".to_owned()),
     }
     report
+}
+
+/// Gives a link that has just started half of the remaining time for its first comparison with the source.
+async fn checked_links(server: &Client, deadline: Instant) -> Result<Vec<DescribedLink>, ClientError> {
+    let halfway = deadline - deadline.saturating_duration_since(Instant::now()) / 2;
+    loop {
+        let links = server.describe_links(None).await?;
+        if links.iter().all(is_checked) || Instant::now() >= halfway {
+            return Ok(links);
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
 }

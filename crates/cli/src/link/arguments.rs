@@ -4,7 +4,7 @@ use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use raftsman_metadata::LinkAction;
 use raftsman_protocol::messages::alter_link::AlterLinkRequest;
-use raftsman_tools::kafka::{ConnectionArguments, servers};
+use raftsman_tools::kafka::{ConnectionArguments, parse_datetime, servers};
 
 #[derive(Debug, Args)]
 #[command(after_help = "--bootstrap-server and --command-config always refer to the destination cluster.")]
@@ -42,14 +42,40 @@ pub enum Verb {
         #[arg(long)]
         force: bool,
     },
-    /// Wait until everything is copied, then make the topics writable. Stop the source's clients first.
+    /// Wait until everything is copied, then make all the topics writable together. Stop the source's clients first.
     Promote(Transition),
-    /// Make the topics writable without the source, and abort open transactions. Cannot be undone.
+    /// Make the topics writable without the source, and abort open transactions.
     Failover(Transition),
     /// Move the topics named by --topic to the deleted topics, and copy them again.
     Recopy(Transition),
+    /// Make writable topics follow the source again, and quarantine the records that only this cluster has.
+    Rewind {
+        #[command(flatten)]
+        transition: Transition,
+        /// Also rewind promoted topics, and replace unrelated topics that have a source topic's name.
+        #[arg(long)]
+        force: bool,
+    },
     /// Remove a link after its promotion or failover. The topics stay.
-    Delete(Target),
+    Delete {
+        #[command(flatten)]
+        target: Target,
+        /// Remove the link even if it has problems, such as records that the source received after the promotion.
+        #[arg(long)]
+        force: bool,
+    },
+    /// Leave out topics or groups, and accept the problems that the link reports for them.
+    #[command(group = clap::ArgGroup::new("names").args(["topics", "groups"]).required(true).multiple(true))]
+    Exclude {
+        #[command(flatten)]
+        target: Target,
+        /// Exact name of a topic that is not a mirror topic. Repeat the flag, or separate names with commas.
+        #[arg(long = "topic", value_name = "TOPIC", value_delimiter = ',')]
+        topics: Vec<String>,
+        /// Exact ID of a group. Repeat the flag for several groups.
+        #[arg(long = "group", value_name = "GROUP")]
+        groups: Vec<String>,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -95,6 +121,15 @@ pub struct Create {
     /// Copy the offsets of the groups whose whole name matches. Defaults to all groups.
     #[arg(long, value_name = "REGEX", value_parser = NonEmptyStringValueParser::new())]
     pub groups: Option<String>,
+    /// Do not mirror the topics whose whole name matches, even if they match --topics.
+    #[arg(long, value_name = "REGEX", value_parser = NonEmptyStringValueParser::new())]
+    pub exclude_topics: Option<String>,
+    /// Do not copy the offsets of the groups whose whole name matches, even if they match --groups.
+    #[arg(long, value_name = "REGEX", value_parser = NonEmptyStringValueParser::new())]
+    pub exclude_groups: Option<String>,
+    /// Where new copies start: earliest, latest, or a time such as 2026-05-17T08:30:00. Compacted topics are copied whole.
+    #[arg(long, value_name = "WHEN", default_value = "earliest", value_parser = start_at)]
+    pub start_at: i64,
     /// Do not mirror the schema registry's topic.
     #[arg(long)]
     pub no_schemas: bool,
@@ -107,6 +142,17 @@ pub struct Create {
     /// Rate limit per destination broker in bytes per second, such as 50000000 or 50MB.
     #[arg(long, alias = "rate-limit", value_name = "BYTES", value_parser = crate::units::rate)]
     pub throttle: Option<i64>,
+}
+
+/// The value of `start_at_ms` in the request.
+fn start_at(text: &str) -> Result<i64, &'static str> {
+    match text.to_ascii_lowercase().as_str() {
+        "earliest" => Ok(0),
+        "latest" => Ok(-1),
+        _ => parse_datetime(text)
+            .map(|ms| ms.max(0))
+            .ok_or("expected earliest, latest, or a time like 2026-05-17T08:30:00"),
+    }
 }
 
 impl Target {

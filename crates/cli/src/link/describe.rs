@@ -1,10 +1,14 @@
 //! Reads and prints the state of links.
 
+use std::time::{Duration, Instant};
+
 use raftsman_client::Client;
 use raftsman_client::link_status::{
-    DescribedLink, Summary, is_general, is_writable, known, messages, note_text, notes, problems,
+    DescribedLink, Summary, is_checked_within, is_general, is_writable, known, messages, note_text, notes, problems,
+    totals,
 };
 use raftsman_protocol::messages::alter_link::AlterLinkResponse;
+use raftsman_protocol::messages::describe_links::DescribeLinksRequest;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{Table, TableStyle};
 use raftsman_tools::output::say;
@@ -15,10 +19,36 @@ use crate::units::span;
 pub(super) const DRY_RUN: &str = "Nothing was changed (--dry-run).";
 const NO_LINKS: &str = "There are no links. `raftsman link create` adds one.";
 
+/// How long a command waits for a comparison with the source, and how often it looks.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
+const CHECK_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
 /// A link with only the given topics, or with all topics if none are given.
 pub(super) async fn find(client: &Client, name: &str, topics: &[String]) -> Result<DescribedLink, Failure> {
+    select(client.describe_links(Some(name)).await?.pop(), name, topics)
+}
+
+/// Like [`find`], after a new comparison with the source.
+pub(super) async fn find_checked(client: &Client, name: &str, topics: &[String]) -> Result<DescribedLink, Failure> {
+    let request = DescribeLinksRequest { name: Some(name.to_owned().into()), starts_check: true, ..Default::default() };
+    let started = Instant::now();
+    while started.elapsed() < CHECK_TIMEOUT {
+        let waited = started.elapsed();
+        let link = select(client.describe_links_with(request.clone()).await?.pop(), name, topics)?;
+        if is_checked_within(&link, waited) {
+            return Ok(link);
+        }
+        tokio::time::sleep(CHECK_POLL_INTERVAL).await;
+    }
+    Err(Failure::Said(format!(
+        "link {name} could not be compared with its source within {} s; `raftsman link describe` shows its state",
+        CHECK_TIMEOUT.as_secs()
+    )))
+}
+
+fn select(link: Option<DescribedLink>, name: &str, topics: &[String]) -> Result<DescribedLink, Failure> {
     let unknown = || Failure::Said(format!("there is no link {name}; `raftsman link list` shows the links"));
-    let mut link = client.describe_links(Some(name)).await?.pop().ok_or_else(unknown)?;
+    let mut link = link.ok_or_else(unknown)?;
     link.topics.retain(|topic| topics.is_empty() || topics.iter().any(|name| topic.name == name.trim()));
     match topics.iter().find(|name| link.topics.iter().all(|topic| topic.name != name.trim())) {
         Some(topic) => Err(Failure::Said(format!("link {name} has no topic {topic}; --topic takes exact names"))),
@@ -64,6 +94,10 @@ pub(super) async fn run(
     for (index, link) in links.iter().enumerate() {
         say!("{}{}", if index == 0 { "" } else { "\n" }, headline(link));
         print_options(link);
+        if topics.is_empty() {
+            let [topics, groups] = totals(link);
+            say!("Topics in scope: {topics}\tGroups in scope: {groups}");
+        }
         say!("");
         if shows_partitions || !topics.is_empty() {
             print_partitions(link);
@@ -95,6 +129,11 @@ fn print_options(link: &DescribedLink) {
     say!(
         "Topics: {topics}\tGroups: {groups}\tSchemas: {schemas}\tACLs: {acls}\tQuotas: {quotas}\tThrottle: {throttle}"
     );
+    if !link.excluded_topics.is_empty() || !link.excluded_groups.is_empty() {
+        let [topics, groups] =
+            [&*link.excluded_topics, &*link.excluded_groups].map(|text| if text.is_empty() { "none" } else { text });
+        say!("Excluded topics: {topics}\tExcluded groups: {groups}");
+    }
 }
 
 pub(super) fn print_topics(link: &DescribedLink) {
@@ -144,14 +183,17 @@ pub(super) fn print_changes(response: &AlterLinkResponse) {
     notes.sort_by_key(|note| &note.message);
     for same in notes.chunk_by(|a, b| a.message == b.message) {
         let subjects = listed(same.iter().map(|note| &note.subject), usize::MAX);
-        say!("Note: {}", note_text(&subjects, &same[0].message));
+        let level = if matches!(&*same[0].kind, "replicas" | "credentials") { "Warning" } else { "Note" };
+        say!("{level}: {}", note_text(&subjects, &same[0].message));
     }
 }
 
 /// The state, the lag and the age of the last response.
 pub(super) fn status(summary: &Summary, stored_state: &str) -> [String; 3] {
-    let lag = if summary.read_only == 0 { "-".to_owned() } else { number(summary.lag) };
-    [summary.state(stored_state).to_owned(), lag, age(summary.last_response_age_ms)]
+    let lag = if summary.read_only == 0 && !summary.is_incomplete { "-".to_owned() } else { number(summary.lag) };
+    let is_age_unknown = summary.read_only > 0 && summary.last_response_age_ms.is_none();
+    let age = if is_age_unknown { number(None) } else { age(summary.last_response_age_ms) };
+    [summary.state(stored_state).to_owned(), lag, age]
 }
 
 pub(super) fn number(value: Option<i64>) -> String {

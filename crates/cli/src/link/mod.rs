@@ -1,23 +1,26 @@
 //! `raftsman link`: manages cluster links. The brokers do the work, so any command can be interrupted and repeated.
 //!
-//! Reading order: `arguments`, `create`, `describe`, then `transition` (the verbs that wait for the brokers).
+//! Reading order: `arguments`, `create`, `describe`, then `transition` and `rewind` (the verbs that wait for the brokers).
 
 mod arguments;
 mod create;
 pub mod describe;
+mod rewind;
+mod source_config;
 mod transition;
 
 use std::process::ExitCode;
 
 use futures::FutureExt;
 use raftsman_client::Client;
+use raftsman_client::link_status::is_writable;
 use raftsman_metadata::LinkAction;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{count, say};
 
 pub use arguments::Arguments;
-use arguments::Verb;
+use arguments::{Target, Verb};
 
 pub fn run(Arguments { connection, verb }: &Arguments) -> Result<ExitCode, Failure> {
     connection.bootstrap_server()?;
@@ -37,7 +40,12 @@ pub fn run(Arguments { connection, verb }: &Arguments) -> Result<ExitCode, Failu
             Verb::Promote(arguments) => transition::promote(client, arguments).boxed_local(),
             Verb::Failover(arguments) => transition::failover(client, arguments).boxed_local(),
             Verb::Recopy(arguments) => transition::recopy(client, arguments).boxed_local(),
-            Verb::Delete(target) => change(client, target.request(LinkAction::Delete), "deleted").boxed_local(),
+            Verb::Rewind { transition, force } => rewind::run(client, transition, *force).boxed_local(),
+            Verb::Delete { target, force } => {
+                let request = AlterLinkRequest { force: *force, ..target.request(LinkAction::Delete) };
+                change(client, request, "deleted").boxed_local()
+            }
+            Verb::Exclude { target, topics, groups } => exclude(client, target, topics, groups).boxed_local(),
         };
         work.await.map(|()| ExitCode::SUCCESS)
     })
@@ -47,7 +55,32 @@ pub fn run(Arguments { connection, verb }: &Arguments) -> Result<ExitCode, Failu
 async fn change(client: &Client, request: AlterLinkRequest, participle: &str) -> Result<(), Failure> {
     let response = client.alter_link(&request).await?;
     describe::print_changes(&response);
+    // The promotion that the user wants to cancel may have finished a moment ago.
+    let writable = response.topics.iter().filter(|topic| is_writable(&topic.state)).count();
+    if writable > 0 && request.action == LinkAction::Resume.name() {
+        let message =
+            format!("`resume` does not make writable topics follow again, and link {} has {writable}", request.name);
+        if writable == response.topics.len() && !response.is_changed {
+            return Err(Failure::Said(message));
+        }
+        say!("Note: {message}.");
+    }
     say!("{}", outcome(&request, &response, participle));
+    Ok(())
+}
+
+async fn exclude(client: &Client, target: &Target, topics: &[String], groups: &[String]) -> Result<(), Failure> {
+    let request = AlterLinkRequest {
+        topics: topics.iter().map(|topic| topic.trim().to_owned().into()).collect(),
+        groups: groups.iter().map(|group| group.clone().into()).collect(),
+        ..target.request(LinkAction::Exclude)
+    };
+    let names = format!("{} and {}", count(topics.len(), "topic"), count(groups.len(), "group"));
+    match (client.alter_link(&request).await?.is_changed, target.dry_run) {
+        (false, _) => say!("Link {} already excludes these names.", target.name),
+        (true, true) => say!("Link {} would exclude {names}. {}", target.name, describe::DRY_RUN),
+        (true, false) => say!("Link {} now excludes {names}.", target.name),
+    }
     Ok(())
 }
 

@@ -3,15 +3,18 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use raftsman_client::link_status::{DescribedLink, Summary, is_writable, known, messages, notes, problems};
+use raftsman_client::link_status::{
+    DescribedLink, Summary, is_writable, known, messages, notes, problem_notes, problems,
+};
 use raftsman_client::{Client, ClientError};
 use raftsman_metadata::LinkAction;
+use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{count, say};
 use raftsman_types::listed;
 
 use super::arguments::{Selection, Transition};
-use super::describe::{DRY_RUN, find, headline, number, print_topics, status, table};
+use super::describe::{DRY_RUN, find, find_checked, headline, number, print_topics, status, table};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The time between progress reports if they differ, and if they are the same.
@@ -21,27 +24,62 @@ const REPEAT_INTERVAL: Duration = Duration::from_secs(15);
 const METADATA_DELAY: Duration = Duration::from_secs(10);
 const REASONS_SHOWN: usize = 5;
 
+/// Succeeds only if the link's account shows that nothing is missing in the selected topics.
 pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Failure> {
+    let Selection { target, topics } = &arguments.selection;
     let link = start(client, &arguments.selection, LinkAction::Promote).await?;
-    for note in notes(&link, |kind| kind != "waiting") {
+    for note in notes(&link, |kind| !matches!(kind, "waiting" | "blocked")) {
         say!("Warning from the last sync: {note}");
     }
-    if arguments.selection.target.dry_run {
+    if target.dry_run {
+        let link = with_problems_of(find_checked(client, &target.name, topics).await?, topics);
         print_topics(&link);
-        problems(&link).iter().for_each(|problem| say!("Error: {problem}"));
         for (producer, partitions) in transactions(&link, |state| !is_writable(state)) {
             say!("Note: producer {producer} has an open transaction in {}", listed(partitions, 10));
         }
+        fail_on(problems(&link), &format!("the promotion of link {} would not finish. {DRY_RUN}", link.name))?;
         say!("These topics would become writable once everything is copied. {DRY_RUN}");
         return Ok(());
     }
     if Summary::of_link(&link).read_only > 0 {
         say!("The promotion continues if you interrupt this command. `raftsman link resume` cancels it.");
     }
-    let link = wait(client, arguments, is_writable).await?;
+    wait(client, arguments, is_writable).await?;
+    let link = with_problems_of(find_checked(client, &target.name, topics).await?, topics);
     print_losses(&link, |state| state == "failed-over", "was aborted");
+    let mut missing = problem_notes(&link);
+    if link.state == "failed-over" && (topics.is_empty() || link.topics.iter().any(|it| it.state == "failed-over")) {
+        missing.push("The link was failed over, so it is unknown what the source has.".to_owned());
+    }
+    fail_on(missing, &format!("the topics of link {} are writable, but something may be missing", link.name))?;
     print_writable(&link);
     Ok(())
+}
+
+/// Drops the problems of other topics. Schemas and the link as a whole concern every topic.
+fn with_problems_of(mut link: DescribedLink, topics: &[String]) -> DescribedLink {
+    if !topics.is_empty() {
+        let selected =
+            |subject: &str| topics.iter().map(|it| it.trim()).chain(["", SCHEMAS_TOPIC]).any(|it| it == subject);
+        link.notes.retain(|note| !note.is_problem || selected(&note.subject));
+    }
+    link
+}
+
+fn fail_on(problems: Vec<String>, outcome: &str) -> Result<(), Failure> {
+    match problems.is_empty() {
+        true => Ok(()),
+        false => Err(Failure::Said(format!("{outcome}\n  {}", problems.join("\n  ")))),
+    }
+}
+
+/// Whether a problem keeps the promotion of these topics from finishing.
+fn is_blocked(link: &DescribedLink) -> bool {
+    let is_promoting = |name: &str| link.topics.iter().any(|it| it.name == name && it.state == "promoting");
+    let is_any_promoting = link.state == "promoting" && link.topics.iter().all(|it| it.state != "failing-over");
+    link.notes.iter().any(|it| {
+        it.kind == "blocked" && if it.subject.is_empty() { is_any_promoting } else { is_promoting(&it.subject) }
+    })
 }
 
 pub async fn failover(client: &Client, arguments: &Transition) -> Result<(), Failure> {
@@ -49,6 +87,7 @@ pub async fn failover(client: &Client, arguments: &Transition) -> Result<(), Fai
     if arguments.selection.target.dry_run {
         say!("{}", headline(&link));
         print_losses(&link, |state| !is_writable(state), "would be aborted");
+        print_omissions(&link);
         say!("{DRY_RUN}");
     } else {
         let link = wait(client, arguments, is_writable).await?;
@@ -59,8 +98,15 @@ pub async fn failover(client: &Client, arguments: &Transition) -> Result<(), Fai
 }
 
 pub async fn recopy(client: &Client, arguments: &Transition) -> Result<(), Failure> {
-    let link = start(client, &arguments.selection, LinkAction::Recopy).await?;
-    if arguments.selection.target.dry_run {
+    let Selection { target, topics } = &arguments.selection;
+    // A topic that was deleted after its promotion is not among the link's topics yet.
+    let mut link = find(client, &target.name, &[]).await?;
+    client.alter_link(&arguments.selection.request(LinkAction::Recopy)).await?;
+    link.topics.retain(|topic| topics.iter().any(|name| topic.name == name.trim()));
+    if link.topics.len() < topics.len() && !target.dry_run {
+        find_checked(client, &target.name, &[]).await?;
+    }
+    if target.dry_run {
         print_topics(&link);
         say!("These topics would be deleted here and copied again. {DRY_RUN}");
     } else {
@@ -81,7 +127,11 @@ async fn start(client: &Client, selection: &Selection, action: LinkAction) -> Re
 }
 
 /// Reports progress until all selected topics are in a final state.
-async fn wait(client: &Client, arguments: &Transition, is_final: fn(&str) -> bool) -> Result<DescribedLink, Failure> {
+pub(super) async fn wait(
+    client: &Client,
+    arguments: &Transition,
+    is_final: fn(&str) -> bool,
+) -> Result<DescribedLink, Failure> {
     let Selection { target, topics } = &arguments.selection;
     let started = Instant::now();
     let mut last_running = started;
@@ -95,7 +145,19 @@ async fn wait(client: &Client, arguments: &Transition, is_final: fn(&str) -> boo
                 if pending.is_empty() {
                     return Ok(link);
                 }
-                if pending.iter().all(|state| matches!(*state, "promoting" | "failing-over" | "recopying")) {
+                if is_blocked(&link) {
+                    if last_running.elapsed() > METADATA_DELAY {
+                        let outcome = format!(
+                            "no topic of link {} was promoted. The promotion continues when these problems are fixed \
+                             or accepted with `raftsman link exclude`, and `raftsman link resume` cancels it",
+                            link.name
+                        );
+                        fail_on(problems(&link), &outcome)?;
+                    }
+                } else if pending
+                    .iter()
+                    .all(|state| matches!(*state, "promoting" | "failing-over" | "recopying" | "rewinding"))
+                {
                     last_running = Instant::now();
                 } else if last_running.elapsed() > METADATA_DELAY {
                     print_topics(&link);
@@ -131,19 +193,33 @@ fn progress(link: &DescribedLink, is_final: fn(&str) -> bool) -> String {
     let done = link.topics.iter().filter(|topic| is_final(&topic.state)).count();
     let mut lines =
         vec![format!("{done} of {} done\tLag: {lag}\tLast response: {age}", count(link.topics.len(), "topic"))];
-    let waits = notes(link, |kind| matches!(kind, "waiting" | "group" | "unreachable" | "permission" | "topic"));
-    lines.extend(messages(link, |_| true).into_iter().chain(waits).take(REASONS_SHOWN));
-    if summary.is_unavailable && summary.lag.is_none() && link.topics.iter().any(|topic| topic.state == "promoting") {
+    let waits = notes(link, |kind| matches!(kind, "waiting" | "blocked" | "group" | "rewinding-group" | "unreachable"));
+    for reasons in [problem_notes(link), messages(link, |_| true), waits] {
+        lines.extend(reasons.into_iter().take(REASONS_SHOWN));
+    }
+    // A source that only throttles the fetches still answers the link coordinator.
+    let is_lost = link.sync_error.is_some() && Summary::of_topics(&link.topics).is_unavailable;
+    if is_lost && link.topics.iter().any(|topic| topic.state == "promoting") {
         lines.extend(link.sync_error.as_ref().map(ToString::to_string));
         lines.push("If the source is lost, use `raftsman link failover`.".to_owned());
     }
     lines.join("\n  ")
 }
 
-fn print_writable(link: &DescribedLink) {
-    for note in notes(link, |kind| matches!(kind, "name-taken" | "permission" | "topic")) {
+/// Prints what the link did not copy. After a failover, these notes are no longer problems.
+fn print_omissions(link: &DescribedLink) {
+    let is_omission =
+        |kind: &str| matches!(kind, "name-taken" | "permission" | "topic" | "source-grew" | "group" | "group-ahead");
+    for note in problem_notes(link).into_iter().chain(notes(link, is_omission)) {
         say!("Warning: not copied: {note}");
     }
+    for note in notes(link, |kind| matches!(kind, "unchecked" | "moved-group" | "start" | "redelivery")) {
+        say!("Warning: {note}");
+    }
+}
+
+fn print_writable(link: &DescribedLink) {
+    print_omissions(link);
     say!(
         "{} of link {} can now be written. Restart the clients with this cluster's address.",
         count(link.topics.len(), "topic"),

@@ -30,7 +30,13 @@ impl Client {
     ) -> BoxFuture<'a, Result<AlterLinkResponse, ClientError>> {
         let what = "changing a cluster link";
         Box::pin(self.retried(what, move || async move {
-            let response = self.link_connection().await?.request_slow(request, 0, ALTER_TIMEOUT).await?;
+            // An older broker would silently drop the exclusions and the start position.
+            let connection = match request.excluded_topics.is_empty() && request.excluded_groups.is_empty() {
+                true if request.start_at_ms != 0 => self.connection_at_level(4, "--start-at").await?,
+                true => self.link_connection().await?,
+                false => self.connection_at_level(4, "exclusions in cluster links").await?,
+            };
+            let response = connection.request_slow(request, 0, ALTER_TIMEOUT).await?;
             check(response.error_code, response.error_message.as_deref(), || what.to_owned())?;
             Ok(response)
         }))
@@ -67,7 +73,15 @@ impl Client {
 
     /// A broker closes the connection on an unknown API, so its features are checked first.
     pub(super) async fn connection_at_level(&self, level: i16, what: &str) -> Result<Arc<Connection>, ClientError> {
-        let connection = self.any_connection().await?;
+        self.require_level(self.any_connection().await?, level, what).await
+    }
+
+    pub(super) async fn require_level(
+        &self,
+        connection: Arc<Connection>,
+        level: i16,
+        what: &str,
+    ) -> Result<Arc<Connection>, ClientError> {
         let features = ask_versions(&connection).await?.supported_features;
         if !self.options().at_controllers && features.iter().any(|it| it.name == FEATURE && it.max_version >= level) {
             return Ok(connection);

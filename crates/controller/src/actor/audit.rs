@@ -106,6 +106,7 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         MetadataRecord::SetMirror { topic_id, mirror } => {
             format!("set mirror topic {} to {}", image.topic(*topic_id)?.name, mirror.state.name())
         }
+        MetadataRecord::SetDeletedMirror { topic, mirror: None, .. } => format!("let deleted topic {topic} be mirrored again"),
         MetadataRecord::SetFeatureLevel { name, level } => format!("finalized feature {name}={level}"),
         MetadataRecord::UnregisterBroker { broker, .. } => format!("unregistered broker {broker}"),
         MetadataRecord::UnregisterController { controller } => format!("unregistered controller {controller}"),
@@ -122,10 +123,12 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         | MetadataRecord::RegisterController { .. }
         | MetadataRecord::RegisterBroker(_)
         | MetadataRecord::SetGenerations { .. }
+        | MetadataRecord::SetDemotion { .. }
         | MetadataRecord::FenceBroker { .. }
         | MetadataRecord::UnfenceBroker { .. }
         | MetadataRecord::StartControlledShutdown { .. }
         | MetadataRecord::KeepTopic { .. }
+        | MetadataRecord::SetDeletedMirror { .. }
         | MetadataRecord::DropHolder { .. }
         | MetadataRecord::ForgetTopic { .. }
         | MetadataRecord::MarkUndeleted { .. }

@@ -9,8 +9,8 @@ use raftsman_metadata::{
     MetadataRecord, Mirror, Operation, Resource, features,
 };
 use raftsman_protocol::messages::alter_link::{
-    AlterLinkRequest, AlterLinkResponse, LinkProperty, LinkSync, MirrorUpdate, SourceAcl, SourceConfig, SourceTopic,
-    UpdatedEnd, UpdatedFailure,
+    AlterLinkRequest, AlterLinkResponse, LinkProperty, LinkSync, MirrorUpdate, SourceAcl, SourceConfig, SourceLog,
+    SourceTopic, UpdatedEnd, UpdatedFailure,
 };
 use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
@@ -46,6 +46,7 @@ fn send(world: &mut World, request: AlterLinkRequest) -> AlterLinkResponse {
     assert_eq!(MetadataEntry::try_from(&Batch::from(&entry)).unwrap(), entry);
     let restored = MetadataImage::from_snapshot(0, world.image.to_records());
     assert_eq!((&restored.links, &restored.mirrors), (&world.image.links, &world.image.mirrors));
+    assert_eq!(restored.deleted_mirrors, world.image.deleted_mirrors);
     let Reply::Forwarded(Ok(KafkaResponse::AlterLink(response))) = outcome.reply else { panic!("{outcome:?}") };
     response
 }
@@ -199,6 +200,43 @@ fn only_create_adopts_a_topic_and_only_the_one_that_was_promoted() {
 }
 
 #[test]
+fn a_rewind_returns_to_the_later_of_both_clusters_switches() {
+    // This cluster failed over at offset 7.
+    for (promoted_end, (start, end), needed_from, common_end) in [
+        (None, (2, 9), 2, 7),
+        (Some(5), (2, 9), 2, 7),
+        (Some(8), (2, 9), 2, 8),
+        (None, (8, 9), -1, 7),
+        (None, (0, 6), 0, 0),
+    ] {
+        let world = &mut linked();
+        send(world, request("failover", &[]));
+        advance(world, Aborting, |_| ());
+        advance(world, FailedOver, |_| ());
+        let mut rewind = request("rewind", &[]);
+        let source = &mut rewind.sync.topics[0];
+        source.logs = vec![SourceLog { start, first_wanted: start, end }];
+        if let Some(end) = promoted_end {
+            (source.promoted_from, source.promoted_ends) = (world.at("orders", 0).topic_id.0, vec![end]);
+        }
+        assert!(send(world, rewind.clone()).is_changed && !send(world, rewind.clone()).is_changed);
+        let offsets = mirror(world).offsets[0];
+        assert_eq!((offsets.needed_from, offsets.common_end), (needed_from, common_end));
+        assert_eq!(
+            (advance(world, Following, |_| ()), world.image.links["old"].state),
+            (LinkState::Stopping, Following)
+        );
+
+        // A failover before the truncation must not take the diverged records for the source's.
+        send(world, request("failover", &[]));
+        advance(world, Aborting, |update| update.ends[0].end_offset = 20);
+        assert_eq!(mirror(world).ends[0].offset, common_end);
+        world.image.features.insert(features::RAFTSMAN_METADATA_VERSION.into(), 3);
+        assert!(rejection(world, rewind).contains("raftsman.metadata.version=4"));
+    }
+}
+
+#[test]
 fn topics_need_their_own_permissions() {
     let world = &mut linked();
     world.authorizer = Authorizer::standard(AuthorizerSettings::default());
@@ -243,5 +281,136 @@ fn a_forced_resume_affects_only_named_or_failed_topics() {
     for topics in [&[][..], &["orders"]] {
         send(world, AlterLinkRequest { force: true, ..request("resume", topics) });
         assert_eq!(mirror(world).accepts_gaps, !topics.is_empty());
+    }
+}
+
+/// Sends the updates for these topics in one request, and returns the states of `a`, `b` and `orders`.
+fn advance_all(world: &mut World, state: LinkState, topics: &[&str]) -> [LinkState; 3] {
+    let update = |name: &&str| {
+        let (topic_id, leader_epoch) = (world.at(name, 0).topic_id, world.partition(name, 0).leader_epoch.0);
+        let (mirror_epoch, ends) =
+            (world.image.mirrors[&topic_id].epoch, vec![UpdatedEnd { leader_epoch, ..Default::default() }]);
+        MirrorUpdate { topic_id: topic_id.0, mirror_epoch, state: state.code(), ends, ..Default::default() }
+    };
+    let updates = topics.iter().map(update).collect();
+    sync(world, |sync| sync.updates = updates);
+    ["a", "b", "orders"].map(|name| world.image.mirrors[&world.at(name, 0).topic_id].state)
+}
+
+#[test]
+fn the_topics_of_a_promotion_finish_together_and_are_cancelled_together() {
+    let world = &mut linked();
+    sync(world, |sync| sync.topics = vec![source("a", 1), source("b", 1)]);
+    send(world, request("promote", &[]));
+    assert_eq!(advance_all(world, Sealing, &["a", "b"]), [Sealing, Sealing, Promoting]);
+    assert_eq!(advance_all(world, Promoted, &["a", "b"]), [Sealing, Sealing, Promoting]);
+    assert_eq!(send(world, request("resume", &["orders"])).topics.len(), 3);
+    assert_eq!((advance_all(world, Promoted, &[]), world.image.links["old"].state), ([Following; 3], Following));
+
+    send(world, request("promote", &["a", "b"]));
+    send(world, request("promote", &["orders"]));
+    send(world, request("pause", &["b"]));
+    assert_eq!(advance_all(world, Sealing, &["orders"]), [Following, LinkState::Paused, Sealing]);
+    send(world, request("promote", &["a", "b"]));
+    advance_all(world, Sealing, &["a", "b"]);
+    assert_eq!(advance_all(world, Promoted, &["a", "orders"]), [Sealing, Sealing, Promoted]);
+    assert_eq!(advance_all(world, Promoted, &["a", "b"]), [Promoted; 3]);
+}
+
+fn promote_orders(world: &mut World) {
+    send(world, request("promote", &["orders"]));
+    advance(world, Sealing, |_| ());
+    assert_eq!(advance(world, Promoted, |_| ()), Promoted);
+}
+
+#[test]
+fn a_promoted_topic_stays_deleted_while_its_link_exists() {
+    let world = &mut linked();
+    let promote_and_delete = |world: &mut World| {
+        promote_orders(world);
+        let delete = DeleteTopicsRequest { topic_names: vec!["orders".into()], ..Default::default() };
+        world.run(&world.forwarded(1, KafkaRequest::DeleteTopics(delete)));
+        assert!(!sync(world, |_| ()).is_changed && !send(world, request("create", &[])).is_changed);
+    };
+    promote_and_delete(world);
+    send(world, request("recopy", &["orders"]));
+    assert!(sync(world, |_| ()).is_changed);
+    promote_and_delete(world);
+    assert!(sync(world, |sync| sync.topics[0].topic_id = Uuid([8; 16])).is_changed, "the source has a new topic");
+    assert!(world.image.deleted_mirrors.is_empty());
+    promote_orders(world);
+    let delete = DeleteTopicsRequest { topic_names: vec!["orders".into()], ..Default::default() };
+    world.run(&world.forwarded(1, KafkaRequest::DeleteTopics(delete)));
+    send(world, request("delete", &[]));
+    assert!(world.image.deleted_mirrors.is_empty());
+}
+
+#[test]
+fn exclusions_take_exact_names_and_need_the_feature_level() {
+    let world = &mut linked();
+    assert!(rejection(world, request("exclude", &["orders"])).contains("read-only mirror topic"));
+    let exclude = |topics| AlterLinkRequest { groups: vec!["g (1)".into()], ..request("exclude", topics) };
+    assert!(send(world, exclude(&["a.b"])).is_changed && !send(world, exclude(&["a.b"])).is_changed);
+    send(world, exclude(&["c"]));
+    let settings = &world.image.links["old"].settings;
+    assert_eq!((&*settings.excluded_topics, &*settings.excluded_groups), (r"c|a\.b", r"g \(1\)"));
+
+    let world = &mut linked();
+    world.image.features.insert(features::RAFTSMAN_METADATA_VERSION.into(), 3);
+    assert!(rejection(world, exclude(&[])).contains("raftsman.metadata.version=4"));
+    promote_orders(world);
+}
+
+#[test]
+fn a_moved_application_is_not_locked_out_by_changes_in_the_source() {
+    let world = &mut unlinked();
+    world.authorizer = Authorizer::standard(AuthorizerSettings::default());
+    world.image.allow_all_but("alice", &[]);
+    send(world, AlterLinkRequest { copies_acls: true, ..request("create", &[]) });
+    let (topic, group, literal, prefixed, deny, allow) = (2, 3, 3, 4, 2, 3);
+    let acl = |resource_type, name: &'static str, pattern_type, permission_type| SourceAcl {
+        resource_type,
+        resource_name: name.into(),
+        pattern_type,
+        principal: "User:bob".into(),
+        host: "*".into(),
+        operation: 3,
+        permission_type,
+    };
+    let copy = |world: &mut World, acls: &[SourceAcl]| {
+        sync(world, |sync| sync.acls = Some(acls.into()));
+        let of_bob = world.image.acls.iter().filter(|(_, acl)| &*acl.principal == "User:bob");
+        let mut names = Vec::from_iter(of_bob.map(|(_, acl)| acl.name.to_string()));
+        names.sort();
+        names.join(" ")
+    };
+    let granted =
+        [(topic, "orders", literal), (topic, "ord", prefixed), (topic, "other", literal), (group, "g", literal)];
+    assert_eq!(
+        copy(world, &granted.map(|(kind, name, pattern)| acl(kind, name, pattern, allow))),
+        "g ord orders other"
+    );
+    promote_orders(world);
+    let fenced =
+        [acl(topic, "orders", literal, deny), acl(topic, "*", literal, deny), acl(topic, "new", literal, deny)];
+    assert_eq!(copy(world, &fenced), "g new ord orders");
+}
+
+#[test]
+fn tiered_storage_cannot_be_turned_off_on_a_mirror_topic() {
+    let world = &mut linked();
+    let (resource, key) = (ConfigResource::topic("orders"), "remote.storage.enable");
+    world.image.replay_record(&MetadataRecord::SetConfig { resource, key: key.into(), value: Some("true".into()) });
+    let set = |name: &'static str, value: &'static str| AlterableConfig {
+        name: name.into(),
+        config_operation: 0,
+        value: Some(value.into()),
+    };
+    for off in [set(key, "false"), AlterableConfig { config_operation: 1, ..set(key, "") }] {
+        let configs = vec![off, set("remote.log.delete.on.disable", "true")];
+        let resources = vec![AlterConfigsResource { resource_type: 2, resource_name: "orders".into(), configs }];
+        let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+        let outcome = world.run(&world.forwarded(1, KafkaRequest::IncrementalAlterConfigs(request)));
+        assert!(outcome.entries.is_empty() && text::reply(&outcome.reply)[0].contains("link old"), "{outcome:?}");
     }
 }

@@ -36,7 +36,7 @@ fn status(name: &str, stored_state: &str, summary: &Summary) -> Value {
         "name": name,
         "state": summary.state(stored_state),
         "partitions": summary.partitions,
-        "isMirror": summary.read_only > 0,
+        "isMirror": summary.read_only > 0 || summary.is_incomplete,
         "lag": summary.lag,
         "age": summary.last_response_age_ms,
     })

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_client::link_status::{DescribedLink, Summary, known};
+use raftsman_client::link_status::{DescribedLink, Summary, is_checked, known};
 
 use super::page::{Label, Page};
-use super::table::{LINK_BYTES, LINK_FAILED, LINK_LAG, LINK_PARTITIONS, LINK_RESPONSE_AGE, LINK_SYNC_AGE};
+use super::table::{
+    LINK_BYTES, LINK_FAILED, LINK_LAG, LINK_PARTITIONS, LINK_PROBLEMS, LINK_RESPONSE_AGE, LINK_SYNC_AGE,
+};
 
 pub(super) fn write(page: &mut Page, links: &[DescribedLink]) {
     let mut mirrors = Vec::new();
@@ -33,6 +35,14 @@ pub(super) fn write(page: &mut Page, links: &[DescribedLink]) {
         if let Some(age_ms) = known(link.last_sync_age_ms) {
             page.sample(&LINK_SYNC_AGE, [Label::Text(&link.name)], seconds(age_ms));
         }
+    }
+    for link in links.iter().filter(|link| link.coordinator >= 0) {
+        let problems = link.notes.iter().filter(|note| note.is_problem).count().max(link.sync_error.is_some().into());
+        page.sample(
+            &LINK_PROBLEMS,
+            [Label::Text(&link.name)],
+            if is_checked(link) { problems as f64 } else { f64::NAN },
+        );
     }
     for link in links {
         page.sample(&LINK_BYTES, [Label::Text(&link.name)], link.copied_bytes);

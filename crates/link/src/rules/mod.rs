@@ -1,26 +1,48 @@
 //! The decisions of a link, without I/O or clocks.
 
+pub mod account;
+#[cfg(test)]
+mod account_tests;
 pub mod batches;
 pub mod copy;
 #[cfg(test)]
 mod copy_tests;
+pub mod pages;
+pub mod positions;
 pub mod progress;
+pub mod promotion;
 pub mod topics;
 
 use raftsman_metadata::NoteKind;
 use raftsman_protocol::Str;
-use raftsman_protocol::messages::describe_links::LinkNote;
+use raftsman_protocol::messages::describe_links::{DescribedLink, DescribedMirrorPartition, LinkNote};
 
+/// A note for the link's account. Its kind decides whether it is a problem.
 pub fn note(kind: NoteKind, subject: &str, message: &str) -> LinkNote {
-    LinkNote { kind: kind.name().into(), subject: Str::copy_from(subject), message: Str::copy_from(message) }
+    let is_problem = is_left_out(kind, subject) || matches!(kind, NoteKind::SourceGrew | NoteKind::GroupAhead);
+    LinkNote {
+        kind: kind.name().into(),
+        subject: Str::copy_from(subject),
+        message: Str::copy_from(message),
+        is_problem,
+    }
 }
 
-/// Whether the note says that a selected topic, all ACLs or all quotas could not be copied. A name
-/// that is taken does not count, because two clusters can follow each other.
+/// Whether the note says that a selected topic, all ACLs or all quotas could not be copied.
 pub fn is_omission(note: &LinkNote) -> bool {
-    match NoteKind::from_name(&note.kind) {
-        Some(NoteKind::Topic | NoteKind::Permission) => true,
-        Some(NoteKind::Acl | NoteKind::Quota) => note.subject.is_empty(),
+    note.is_problem && NoteKind::from_name(&note.kind).is_some_and(|kind| is_left_out(kind, &note.subject))
+}
+
+fn is_left_out(kind: NoteKind, subject: &str) -> bool {
+    match kind {
+        NoteKind::NameTaken | NoteKind::Topic | NoteKind::Permission => true,
+        NoteKind::Acl | NoteKind::Quota => subject.is_empty(),
         _ => false,
     }
+}
+
+/// The reports for the partitions of a topic.
+pub fn reports_of<'a>(link: &'a DescribedLink, topic: &str) -> Option<&'a [DescribedMirrorPartition]> {
+    let position = link.topics.binary_search_by(|it| (*it.name).cmp(topic)).ok()?;
+    Some(&link.topics[position].partitions)
 }

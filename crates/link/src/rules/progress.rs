@@ -63,7 +63,8 @@ pub fn local_step(
         LinkState::Promoting => Some(LinkState::Sealing),
         LinkState::FailingOver => Some(LinkState::Aborting),
         LinkState::Aborting => Some(LinkState::FailedOver),
-        LinkState::Adopting => Some(LinkState::Following),
+        LinkState::Stopping => Some(LinkState::Truncating),
+        LinkState::Adopting | LinkState::Truncating => Some(LinkState::Following),
         _ => None,
     };
     next.map(|next| advanced(topic_id, mirror, next, reports)).or_else(|| {
@@ -120,6 +121,8 @@ mod tests {
                 failures: [].into(),
                 complete_at: WallTime(0),
                 accepts_gaps: false,
+                promotion: 0,
+                offsets: Vec::new(),
                 ends: vec![MirrorEnd { offset: 5, source_offset: -1, aborted_producers: Vec::new() }],
             };
             let update = local_step(TopicId::ZERO, &mirror, None, &[ready.clone(), second.clone()]);

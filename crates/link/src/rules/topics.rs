@@ -12,6 +12,10 @@ use super::note;
 
 pub const SCHEMAS_TOPIC: &str = "_schemas";
 
+/// How Kafka Streams names its repartition topics, including those of foreign-key joins.
+const REPARTITION_SUFFIXES: [&str; 3] =
+    ["-repartition", "-subscription-registration-topic", "-subscription-response-topic"];
+
 /// DescribeConfigs reports this source for a topic's own settings.
 const DYNAMIC_TOPIC_CONFIG: i8 = 1;
 
@@ -31,6 +35,8 @@ const EFFECTIVE: [(&str, Option<&str>); 8] = [
 pub struct Selection {
     topics: Option<NamePattern>,
     groups: Option<NamePattern>,
+    excluded_topics: Option<NamePattern>,
+    excluded_groups: Option<NamePattern>,
     skips_schemas: bool,
 }
 
@@ -44,16 +50,28 @@ impl Selection {
         Ok(Selection {
             topics: compile(&settings.topic_pattern)?,
             groups: compile(&settings.group_pattern)?,
+            excluded_topics: compile(&settings.excluded_topics)?,
+            excluded_groups: compile(&settings.excluded_groups)?,
             skips_schemas: settings.skips_schemas,
         })
     }
 
+    /// Whether the topic is in scope. An excluded topic is.
     pub fn has_topic(&self, name: &str) -> bool {
         match name {
             SCHEMAS_TOPIC => !self.skips_schemas,
             "__remote_log_metadata" => false,
             _ => !is_internal_topic(name) && self.topics.as_ref().is_none_or(|pattern| pattern.matches(name)),
         }
+    }
+
+    pub fn excludes_topic(&self, name: &str) -> bool {
+        (name == SCHEMAS_TOPIC && self.skips_schemas)
+            || self.excluded_topics.as_ref().is_some_and(|it| it.matches(name))
+    }
+
+    pub fn excludes_group(&self, id: &str) -> bool {
+        self.excluded_groups.as_ref().is_some_and(|pattern| pattern.matches(id))
     }
 
     pub fn has_group(&self, id: &str) -> bool {
@@ -103,6 +121,14 @@ pub fn is_aligned(image: &MetadataImage, topic: &TopicImage, source: &SourceTopi
 
 pub fn is_compacted(image: &MetadataImage, name: &str) -> bool {
     image.topic_setting(name, topic::CLEANUP_POLICY).is_some_and(|policy| policy.compact)
+}
+
+/// Whether only an application deletes the topic's records, after it has processed them. Kafka Streams
+/// purges its repartition topics every 30 seconds, so a copy cannot expect to see every record.
+pub fn is_purged(image: &MetadataImage, name: &str) -> bool {
+    let is_unlimited = |limit| image.topic_setting(name, limit).is_some_and(|it| it < 0 || it == i64::MAX);
+    let has_no_retention = is_unlimited(topic::RETENTION_MS) && is_unlimited(topic::RETENTION_BYTES);
+    !is_compacted(image, name) && (has_no_retention || REPARTITION_SUFFIXES.iter().any(|it| name.ends_with(it)))
 }
 
 /// How long a copy may be behind before it can miss tombstones. `None` if that is not checked.

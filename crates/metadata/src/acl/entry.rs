@@ -50,7 +50,7 @@ impl Acl {
     }
 
     /// Whether the ACL is about this resource of its type.
-    pub(super) fn covers(&self, name: &str) -> bool {
+    pub fn covers(&self, name: &str) -> bool {
         match self.pattern_type {
             PatternType::Literal => *self.name == *name || *self.name == *WILDCARD,
             PatternType::Prefixed => name.starts_with(&*self.name),

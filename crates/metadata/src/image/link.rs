@@ -29,6 +29,9 @@ pub struct LinkSettings {
     /// An empty pattern matches all names.
     pub topic_pattern: String,
     pub group_pattern: String,
+    /// An empty exclusion matches no name.
+    pub excluded_topics: String,
+    pub excluded_groups: String,
     pub skips_schemas: bool,
     pub copies_acls: bool,
     pub copies_quotas: bool,
@@ -39,6 +42,11 @@ pub struct LinkSettings {
 /// The client properties for the source cluster. `Debug` hides the values, which include secrets.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct SourceProperties(pub BTreeMap<String, String>);
+
+impl SourceProperties {
+    /// If a link has this property, the brokers resolve the placeholders in its other properties.
+    pub const REFERENCES: &str = "raftsman.references";
+}
 
 impl fmt::Debug for SourceProperties {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -63,8 +71,12 @@ pub struct Mirror {
     pub complete_at: WallTime,
     /// Whether copying continues if the source removes records or tombstones before they are copied.
     pub accepts_gaps: bool,
-    /// Where copying ended in each partition. While `Adopting`, where each partition has to end.
+    /// By partition. Empty unless the copy has a start position or was rewound.
+    pub offsets: Vec<MirrorOffsets>,
+    /// Where copying ended in each partition. While adopting or rewinding, where each partition has to end.
     pub ends: Vec<MirrorEnd>,
+    /// Identifies the `promote` command that named the topic. See [`Link::promotion_of`].
+    pub promotion: i64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,6 +88,62 @@ pub struct MirrorEnd {
     pub aborted_producers: Vec<i64>,
 }
 
+/// A partition's start position and its last rewind. An offset that does not apply is 0.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct MirrorOffsets {
+    /// The source's records below this offset are not copied.
+    pub start: Offset,
+    /// The `start` of the source, if that is a copy of this topic. The older records stay here
+    /// until the source's log start passes this offset.
+    pub source_start: Offset,
+    /// A rewind copies the whole partition again if its log starts after this offset.
+    pub needed_from: Offset,
+    /// The end of the records that both clusters had before the rewind.
+    pub common_end: Offset,
+    /// The log end before the rewind.
+    pub old_end: Offset,
+    /// The log end after the rewind.
+    pub new_end: Offset,
+}
+
+/// A topic that a link made writable, and that was then deleted. The link does not copy it again.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DeletedMirror {
+    pub source_topic_id: TopicId,
+    /// Where copying ended in each partition.
+    pub ends: Vec<Offset>,
+}
+
+impl DeletedMirror {
+    pub fn of(mirror: &Mirror) -> DeletedMirror {
+        DeletedMirror {
+            source_topic_id: mirror.source_topic_id,
+            ends: mirror.ends.iter().map(|it| it.offset).collect(),
+        }
+    }
+
+    /// See [`Mirror::has_source`].
+    pub fn has_source(&self, topic_id: TopicId) -> bool {
+        may_be_same_topic(self.source_topic_id, topic_id)
+    }
+}
+
+fn may_be_same_topic(first: TopicId, second: TopicId) -> bool {
+    first == second || first == TopicId::ZERO || second == TopicId::ZERO
+}
+
+impl Link {
+    /// The promotion that a topic is part of. Its topics become writable together, or not at all.
+    pub fn promotion_of(&self, mirror: &Mirror) -> Option<i64> {
+        const WHOLE_LINK: i64 = -1;
+        match mirror.state {
+            LinkState::Promoted | LinkState::FailingOver | LinkState::Aborting | LinkState::FailedOver => None,
+            _ if self.state == LinkState::Promoting => Some(WHOLE_LINK),
+            state => state.is_promoting().then_some(mirror.promotion),
+        }
+    }
+}
+
 impl Mirror {
     pub const ALL_PARTITIONS: i32 = -1;
 
@@ -83,9 +151,13 @@ impl Mirror {
         self.failures.get(&Mirror::ALL_PARTITIONS).or(self.failures.get(&partition)).copied()
     }
 
+    pub fn offsets_of(&self, partition: i32) -> MirrorOffsets {
+        self.offsets.get(partition as usize).copied().unwrap_or_default()
+    }
+
     /// Whether a source topic of the same name can be the one that is copied. Kafka has topic IDs since 2.8.
     pub fn has_source(&self, topic_id: TopicId) -> bool {
-        self.source_topic_id == topic_id || self.source_topic_id == TopicId::ZERO || topic_id == TopicId::ZERO
+        may_be_same_topic(self.source_topic_id, topic_id)
     }
 
     /// Whether the link sets a topic setting. The others concern this cluster's brokers and disks.
@@ -115,6 +187,12 @@ impl MetadataImage {
     /// The mirror state of a topic, if a link keeps the topic read-only.
     pub fn read_only_mirror(&self, topic_id: TopicId) -> Option<&Arc<Mirror>> {
         self.mirrors.get(&topic_id).filter(|mirror| !mirror.state.is_writable())
+    }
+
+    /// The deleted topics of a link, ordered by name.
+    pub fn deleted_mirrors_of(&self, link_id: Uuid) -> impl Iterator<Item = (&Arc<str>, &Arc<DeletedMirror>)> {
+        let from = self.deleted_mirrors.range((link_id, Arc::<str>::from(""))..);
+        from.take_while(move |((id, _), _)| *id == link_id).map(|((_, topic), mirror)| (topic, mirror))
     }
 
     /// The topics of a link, including the writable ones, ordered by name.

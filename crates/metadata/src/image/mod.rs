@@ -1,5 +1,6 @@
 mod broker;
 mod deleted_topic;
+mod demotion;
 mod history;
 mod link;
 mod origin;
@@ -11,12 +12,13 @@ mod users;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet, Vector};
-use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, WallTime};
+use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, Uuid, WallTime};
 
 pub use broker::{BrokerRegistration, BrokerState, Generations, Listener};
 pub use deleted_topic::DeletedTopic;
+pub use demotion::{Demotion, SlowResource, Slowness};
 pub use history::{Activation, Ancestry, MetadataPosition};
-pub use link::{Link, LinkSettings, Mirror, MirrorEnd, SourceProperties};
+pub use link::{DeletedMirror, Link, LinkSettings, Mirror, MirrorEnd, MirrorOffsets, SourceProperties};
 pub use origin::KafkaOrigin;
 pub use partition::{PartitionImage, RecoveryState};
 pub use remote_log::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
@@ -49,6 +51,7 @@ pub struct MetadataImage {
     pub brokers: OrdMap<BrokerId, Arc<BrokerRegistration>>,
     /// The generations that each broker's log directories are known to have reached.
     pub generations: OrdMap<BrokerId, Arc<Generations>>,
+    pub demotions: OrdMap<BrokerId, Demotion>,
     /// Ordered by id, so that decisions that iterate over topics are the same on every node.
     pub topics: OrdMap<TopicId, Arc<TopicImage>>,
     pub topic_ids: OrdMap<Arc<str>, TopicId>,
@@ -66,6 +69,8 @@ pub struct MetadataImage {
     /// The cluster links, by name.
     pub links: OrdMap<Arc<str>, Arc<Link>>,
     pub mirrors: OrdMap<TopicId, Arc<Mirror>>,
+    /// By link ID and topic name. An entry ends with its link, or when the link mirrors that name again.
+    pub deleted_mirrors: OrdMap<(Uuid, Arc<str>), Arc<DeletedMirror>>,
     /// The dynamic settings.
     pub configs: OrdMap<ConfigResource, Arc<Settings>>,
     /// The limit of each quota that is set. All are finite and greater than 0.

@@ -36,6 +36,14 @@ pub struct AlterLinkRequest {
     pub copies_quotas: bool,
     /// Version 0.
     pub bytes_per_second: i64,
+    /// Version 0, tag 0.
+    pub excluded_topics: Str,
+    /// Version 0, tag 1.
+    pub excluded_groups: Str,
+    /// Version 0, tag 2.
+    pub groups: Vec<Str>,
+    /// Version 0, tag 10.
+    pub start_at_ms: i64,
     /// Version 0.
     pub sync: LinkSync,
 }
@@ -46,7 +54,7 @@ impl Message for AlterLinkRequest {
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
-        let value = Self {
+        let mut value = Self {
             name: r.string(true)?,
             action: r.string(true)?,
             validate_only: r.bool()?,
@@ -60,9 +68,23 @@ impl Message for AlterLinkRequest {
             copies_acls: r.bool()?,
             copies_quotas: r.bool()?,
             bytes_per_second: r.i64()?,
+            excluded_topics: Str::default(),
+            excluded_groups: Str::default(),
+            groups: Vec::new(),
+            start_at_ms: 0,
             sync: LinkSync::decode(r, version)?,
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.excluded_topics = r.string(true)?,
+                1 => value.excluded_groups = r.string(true)?,
+                2 => value.groups = r.array(true, 1, |r| r.string(true))?,
+                10 => value.start_at_ms = r.i64()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -82,7 +104,31 @@ impl Message for AlterLinkRequest {
         w.bool(self.copies_quotas);
         w.i64(self.bytes_per_second);
         self.sync.encode(w, version)?;
-        w.uvarint(0);
+        let has_excluded_topics = !self.excluded_topics.is_empty();
+        let has_excluded_groups = !self.excluded_groups.is_empty();
+        let has_groups = !self.groups.is_empty();
+        let has_start_at_ms = self.start_at_ms != 0;
+        w.uvarint(
+            u32::from(has_excluded_topics)
+                + u32::from(has_excluded_groups)
+                + u32::from(has_groups)
+                + u32::from(has_start_at_ms),
+        );
+        if has_excluded_topics {
+            w.tagged_field(0, |w| w.string(&self.excluded_topics, true))?;
+        }
+        if has_excluded_groups {
+            w.tagged_field(1, |w| w.string(&self.excluded_groups, true))?;
+        }
+        if has_groups {
+            w.tagged_field(2, |w| w.array(&self.groups, true, |w, value| w.string(value, true)))?;
+        }
+        if has_start_at_ms {
+            w.tagged_field(10, |w| {
+                w.i64(self.start_at_ms);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }
@@ -182,11 +228,19 @@ pub struct SourceTopic {
     pub promoted_ends: Vec<i64>,
     /// Version 0.
     pub promoted_ms: i64,
+    /// Version 0, tag 10.
+    pub replicas: i16,
+    /// Version 0, tag 11.
+    pub promoted_starts: Vec<i64>,
+    /// Version 0, tag 12.
+    pub follows: Uuid,
+    /// Version 0, tag 13.
+    pub logs: Vec<SourceLog>,
 }
 
 impl SourceTopic {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             name: r.string(true)?,
             topic_id: r.uuid()?,
             partitions: r.i32()?,
@@ -194,8 +248,22 @@ impl SourceTopic {
             promoted_from: r.uuid()?,
             promoted_ends: r.array(true, 8, Reader::i64)?,
             promoted_ms: r.i64()?,
+            replicas: 0,
+            promoted_starts: Vec::new(),
+            follows: Uuid::ZERO,
+            logs: Vec::new(),
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10 => value.replicas = r.i16()?,
+                11 => value.promoted_starts = r.array(true, 8, Reader::i64)?,
+                12 => value.follows = r.uuid()?,
+                13 => value.logs = r.array(true, 25, |r| SourceLog::decode(r, version))?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -210,7 +278,37 @@ impl SourceTopic {
             Ok(())
         })?;
         w.i64(self.promoted_ms);
-        w.uvarint(0);
+        let has_replicas = self.replicas != 0;
+        let has_promoted_starts = !self.promoted_starts.is_empty();
+        let has_follows = !self.follows.is_zero();
+        let has_logs = !self.logs.is_empty();
+        w.uvarint(
+            u32::from(has_replicas) + u32::from(has_promoted_starts) + u32::from(has_follows) + u32::from(has_logs),
+        );
+        if has_replicas {
+            w.tagged_field(10, |w| {
+                w.i16(self.replicas);
+                Ok(())
+            })?;
+        }
+        if has_promoted_starts {
+            w.tagged_field(11, |w| {
+                w.array(&self.promoted_starts, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
+                Ok(())
+            })?;
+        }
+        if has_follows {
+            w.tagged_field(12, |w| {
+                w.uuid(self.follows);
+                Ok(())
+            })?;
+        }
+        if has_logs {
+            w.tagged_field(13, |w| w.array(&self.logs, true, |w, value| value.encode(w, version)))?;
+        }
         Ok(())
     }
 }
@@ -234,6 +332,33 @@ impl SourceConfig {
     fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.key, true)?;
         w.string(&self.value, true)?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `AlterLinkRequest`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct SourceLog {
+    /// Version 0.
+    pub start: i64,
+    /// Version 0.
+    pub first_wanted: i64,
+    /// Version 0.
+    pub end: i64,
+}
+
+impl SourceLog {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self { start: r.i64()?, first_wanted: r.i64()?, end: r.i64()? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i64(self.start);
+        w.i64(self.first_wanted);
+        w.i64(self.end);
         w.uvarint(0);
         Ok(())
     }
@@ -523,12 +648,27 @@ pub struct AlteredTopic {
     pub state: Str,
     /// Version 0.
     pub is_changed: bool,
+    /// Version 0, tag 10.
+    pub common_ends: Vec<i64>,
 }
 
 impl AlteredTopic {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self { name: r.string(true)?, partitions: r.i32()?, state: r.string(true)?, is_changed: r.bool()? };
-        r.skip_tagged_fields()?;
+        let mut value = Self {
+            name: r.string(true)?,
+            partitions: r.i32()?,
+            state: r.string(true)?,
+            is_changed: r.bool()?,
+            common_ends: Vec::new(),
+        };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10 => value.common_ends = r.array(true, 8, Reader::i64)?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -537,7 +677,17 @@ impl AlteredTopic {
         w.i32(self.partitions);
         w.string(&self.state, true)?;
         w.bool(self.is_changed);
-        w.uvarint(0);
+        let has_common_ends = !self.common_ends.is_empty();
+        w.uvarint(u32::from(has_common_ends));
+        if has_common_ends {
+            w.tagged_field(10, |w| {
+                w.array(&self.common_ends, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

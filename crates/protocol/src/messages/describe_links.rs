@@ -16,6 +16,8 @@ pub struct DescribeLinksRequest {
     pub is_local: bool,
     /// Version 0.
     pub includes_deleted: bool,
+    /// Version 0, tag 0.
+    pub starts_check: bool,
 }
 
 impl Message for DescribeLinksRequest {
@@ -24,8 +26,20 @@ impl Message for DescribeLinksRequest {
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
-        let value = Self { name: r.nullable_string(true)?, is_local: r.bool()?, includes_deleted: r.bool()? };
-        r.skip_tagged_fields()?;
+        let mut value = Self {
+            name: r.nullable_string(true)?,
+            is_local: r.bool()?,
+            includes_deleted: r.bool()?,
+            starts_check: false,
+        };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.starts_check = r.bool()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -34,7 +48,14 @@ impl Message for DescribeLinksRequest {
         w.nullable_string(self.name.as_ref(), true)?;
         w.bool(self.is_local);
         w.bool(self.includes_deleted);
-        w.uvarint(0);
+        let has_starts_check = self.starts_check;
+        w.uvarint(u32::from(has_starts_check));
+        if has_starts_check {
+            w.tagged_field(0, |w| {
+                w.bool(self.starts_check);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }
@@ -129,6 +150,14 @@ pub struct DescribedLink {
     pub last_sync_age_ms: i64,
     /// Version 0, nullable, default null.
     pub sync_error: Option<Str>,
+    /// Version 0, tag 0.
+    pub excluded_topics: Str,
+    /// Version 0, tag 1.
+    pub excluded_groups: Str,
+    /// Version 0, tag 2.
+    pub check_age_ms: i64,
+    /// Version 0, tag 3.
+    pub following_groups: Vec<Str>,
     /// Version 0.
     pub notes: Vec<LinkNote>,
     /// Version 0.
@@ -152,6 +181,10 @@ impl Default for DescribedLink {
             coordinator: -1,
             last_sync_age_ms: -1,
             sync_error: None,
+            excluded_topics: Str::default(),
+            excluded_groups: Str::default(),
+            check_age_ms: 0,
+            following_groups: Vec::new(),
             notes: Vec::new(),
             topics: Vec::new(),
         }
@@ -160,7 +193,7 @@ impl Default for DescribedLink {
 
 impl DescribedLink {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             name: r.string(true)?,
             state: r.string(true)?,
             bootstrap_servers: r.string(true)?,
@@ -175,10 +208,24 @@ impl DescribedLink {
             coordinator: r.i32()?,
             last_sync_age_ms: r.i64()?,
             sync_error: r.nullable_string(true)?,
+            excluded_topics: Str::default(),
+            excluded_groups: Str::default(),
+            check_age_ms: 0,
+            following_groups: Vec::new(),
             notes: r.array(true, 4, |r| LinkNote::decode(r, version))?,
             topics: r.array(true, 28, |r| DescribedMirror::decode(r, version))?,
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.excluded_topics = r.string(true)?,
+                1 => value.excluded_groups = r.string(true)?,
+                2 => value.check_age_ms = r.i64()?,
+                3 => value.following_groups = r.array(true, 1, |r| r.string(true))?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -199,7 +246,31 @@ impl DescribedLink {
         w.nullable_string(self.sync_error.as_ref(), true)?;
         w.array(&self.notes, true, |w, value| value.encode(w, version))?;
         w.array(&self.topics, true, |w, value| value.encode(w, version))?;
-        w.uvarint(0);
+        let has_excluded_topics = !self.excluded_topics.is_empty();
+        let has_excluded_groups = !self.excluded_groups.is_empty();
+        let has_check_age_ms = self.check_age_ms != 0;
+        let has_following_groups = !self.following_groups.is_empty();
+        w.uvarint(
+            u32::from(has_excluded_topics)
+                + u32::from(has_excluded_groups)
+                + u32::from(has_check_age_ms)
+                + u32::from(has_following_groups),
+        );
+        if has_excluded_topics {
+            w.tagged_field(0, |w| w.string(&self.excluded_topics, true))?;
+        }
+        if has_excluded_groups {
+            w.tagged_field(1, |w| w.string(&self.excluded_groups, true))?;
+        }
+        if has_check_age_ms {
+            w.tagged_field(2, |w| {
+                w.i64(self.check_age_ms);
+                Ok(())
+            })?;
+        }
+        if has_following_groups {
+            w.tagged_field(3, |w| w.array(&self.following_groups, true, |w, value| w.string(value, true)))?;
+        }
         Ok(())
     }
 }
@@ -213,12 +284,22 @@ pub struct LinkNote {
     pub subject: Str,
     /// Version 0.
     pub message: Str,
+    /// Version 0, tag 0.
+    pub is_problem: bool,
 }
 
 impl LinkNote {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self { kind: r.string(true)?, subject: r.string(true)?, message: r.string(true)? };
-        r.skip_tagged_fields()?;
+        let mut value =
+            Self { kind: r.string(true)?, subject: r.string(true)?, message: r.string(true)?, is_problem: false };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.is_problem = r.bool()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -226,7 +307,14 @@ impl LinkNote {
         w.string(&self.kind, true)?;
         w.string(&self.subject, true)?;
         w.string(&self.message, true)?;
-        w.uvarint(0);
+        let has_is_problem = self.is_problem;
+        w.uvarint(u32::from(has_is_problem));
+        if has_is_problem {
+            w.tagged_field(0, |w| {
+                w.bool(self.is_problem);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }
@@ -301,6 +389,14 @@ pub struct DescribedMirrorPartition {
     pub is_ready: bool,
     /// Version 0.
     pub complete_at_ms: i64,
+    /// Version 0, tag 10.
+    pub start_offset: i64,
+    /// Version 0, tag 11.
+    pub common_end_offset: i64,
+    /// Version 0, tag 12.
+    pub old_end_offset: i64,
+    /// Version 0, tag 13.
+    pub new_end_offset: i64,
 }
 
 impl Default for DescribedMirrorPartition {
@@ -320,13 +416,17 @@ impl Default for DescribedMirrorPartition {
             is_verified: false,
             is_ready: false,
             complete_at_ms: 0,
+            start_offset: 0,
+            common_end_offset: 0,
+            old_end_offset: 0,
+            new_end_offset: 0,
         }
     }
 }
 
 impl DescribedMirrorPartition {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             index: r.i32()?,
             leader: r.i32()?,
             leader_epoch: r.i32()?,
@@ -341,8 +441,22 @@ impl DescribedMirrorPartition {
             is_verified: r.bool()?,
             is_ready: r.bool()?,
             complete_at_ms: r.i64()?,
+            start_offset: 0,
+            common_end_offset: 0,
+            old_end_offset: 0,
+            new_end_offset: 0,
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10 => value.start_offset = r.i64()?,
+                11 => value.common_end_offset = r.i64()?,
+                12 => value.old_end_offset = r.i64()?,
+                13 => value.new_end_offset = r.i64()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -364,7 +478,40 @@ impl DescribedMirrorPartition {
         w.bool(self.is_verified);
         w.bool(self.is_ready);
         w.i64(self.complete_at_ms);
-        w.uvarint(0);
+        let has_start_offset = self.start_offset != 0;
+        let has_common_end_offset = self.common_end_offset != 0;
+        let has_old_end_offset = self.old_end_offset != 0;
+        let has_new_end_offset = self.new_end_offset != 0;
+        w.uvarint(
+            u32::from(has_start_offset)
+                + u32::from(has_common_end_offset)
+                + u32::from(has_old_end_offset)
+                + u32::from(has_new_end_offset),
+        );
+        if has_start_offset {
+            w.tagged_field(10, |w| {
+                w.i64(self.start_offset);
+                Ok(())
+            })?;
+        }
+        if has_common_end_offset {
+            w.tagged_field(11, |w| {
+                w.i64(self.common_end_offset);
+                Ok(())
+            })?;
+        }
+        if has_old_end_offset {
+            w.tagged_field(12, |w| {
+                w.i64(self.old_end_offset);
+                Ok(())
+            })?;
+        }
+        if has_new_end_offset {
+            w.tagged_field(13, |w| {
+                w.i64(self.new_end_offset);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

@@ -17,6 +17,8 @@ fn set_state(cluster: &Cluster, state: LinkState) {
         failures: [].into(),
         complete_at: WallTime(0),
         accepts_gaps: false,
+        promotion: 0,
+        offsets: Vec::new(),
         ends: Vec::new(),
     };
     cluster.controller.change(|image| drop(image.mirrors.insert(AT.topic_id, Arc::new(mirror))));

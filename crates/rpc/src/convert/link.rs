@@ -1,9 +1,10 @@
 use std::sync::Arc;
 
 use raftsman_metadata::{
-    CopyFailure, Link, LinkSettings, LinkState, MetadataRecord, Mirror, MirrorEnd, SourceProperties,
+    CopyFailure, DeletedMirror, Link, LinkSettings, LinkState, MetadataRecord, Mirror, MirrorEnd, MirrorOffsets,
+    SourceProperties,
 };
-use raftsman_types::{Principal, TopicId, WallTime};
+use raftsman_types::{Principal, TopicId, Uuid, WallTime};
 
 use super::{ConvertError, id_bytes, id_from_bytes, known, text, topic_id};
 use crate::metadata as pb;
@@ -22,6 +23,8 @@ pub(super) fn link_to_pb(name: &str, link: Option<&Link>) -> Kind {
             properties: settings.properties.0.into_iter().map(|(key, value)| pb::LinkProperty { key, value }).collect(),
             topic_pattern: settings.topic_pattern,
             group_pattern: settings.group_pattern,
+            excluded_topics: settings.excluded_topics,
+            excluded_groups: settings.excluded_groups,
             skips_schemas: settings.skips_schemas,
             copies_acls: settings.copies_acls,
             copies_quotas: settings.copies_quotas,
@@ -48,6 +51,8 @@ pub(super) fn link_from_pb(record: &pb::SetLink) -> Result<MetadataRecord, Conve
             properties,
             topic_pattern: link.topic_pattern,
             group_pattern: link.group_pattern,
+            excluded_topics: link.excluded_topics,
+            excluded_groups: link.excluded_groups,
             skips_schemas: link.skips_schemas,
             copies_acls: link.copies_acls,
             copies_quotas: link.copies_quotas,
@@ -67,6 +72,9 @@ pub(super) fn mirror_to_pb(topic_id: TopicId, mirror: &Mirror) -> Kind {
         source_offset,
         aborted_producers,
     };
+    let offsets = |&MirrorOffsets { start, source_start, needed_from, common_end, old_end, new_end }| {
+        pb::MirrorOffsets { start, source_start, needed_from, common_end, old_end, new_end }
+    };
     Kind::SetMirror(pb::SetMirror {
         topic_id: id_bytes(topic_id.0),
         link: mirror.link.to_string(),
@@ -77,6 +85,8 @@ pub(super) fn mirror_to_pb(topic_id: TopicId, mirror: &Mirror) -> Kind {
         failures: mirror.failures.iter().map(failure).collect(),
         complete_ms: mirror.complete_at.0,
         accepts_gaps: mirror.accepts_gaps,
+        promotion: mirror.promotion,
+        offsets: mirror.offsets.iter().map(offsets).collect(),
         ends: mirror.ends.iter().cloned().map(end).collect(),
     })
 }
@@ -87,6 +97,9 @@ pub(super) fn mirror_from_pb(record: &pb::SetMirror) -> Result<MetadataRecord, C
         source_offset,
         aborted_producers,
     };
+    let offsets = |&pb::MirrorOffsets { start, source_start, needed_from, common_end, old_end, new_end }| {
+        MirrorOffsets { start, source_start, needed_from, common_end, old_end, new_end }
+    };
     let mut mirror = Mirror {
         link: text(&record.link),
         link_id: id_from_bytes("set_mirror.link_id", &record.link_id)?,
@@ -96,6 +109,8 @@ pub(super) fn mirror_from_pb(record: &pb::SetMirror) -> Result<MetadataRecord, C
         failures: std::collections::BTreeMap::new(),
         complete_at: WallTime(record.complete_ms),
         accepts_gaps: record.accepts_gaps,
+        promotion: record.promotion,
+        offsets: record.offsets.iter().map(offsets).collect(),
         ends: record.ends.iter().cloned().map(end).collect(),
     };
     for failed in &record.failures {
@@ -104,5 +119,23 @@ pub(super) fn mirror_from_pb(record: &pb::SetMirror) -> Result<MetadataRecord, C
     Ok(MetadataRecord::SetMirror {
         topic_id: topic_id("set_mirror.topic_id", &record.topic_id)?,
         mirror: Arc::new(mirror),
+    })
+}
+
+pub(super) fn deleted_mirror_to_pb(link_id: Uuid, topic: &str, mirror: Option<&DeletedMirror>) -> Kind {
+    let mirror =
+        mirror.map(|it| pb::DeletedMirror { source_topic_id: id_bytes(it.source_topic_id.0), ends: it.ends.clone() });
+    Kind::SetDeletedMirror(pb::SetDeletedMirror { link_id: id_bytes(link_id), topic: topic.to_owned(), mirror })
+}
+
+pub(super) fn deleted_mirror_from_pb(record: &pb::SetDeletedMirror) -> Result<MetadataRecord, ConvertError> {
+    let mirror = record.mirror.as_ref().map(|it| {
+        let source_topic_id = topic_id("set_deleted_mirror.source_topic_id", &it.source_topic_id);
+        source_topic_id.map(|source_topic_id| Arc::new(DeletedMirror { source_topic_id, ends: it.ends.clone() }))
+    });
+    Ok(MetadataRecord::SetDeletedMirror {
+        link_id: id_from_bytes("set_deleted_mirror.link_id", &record.link_id)?,
+        topic: text(&record.topic),
+        mirror: mirror.transpose()?,
     })
 }

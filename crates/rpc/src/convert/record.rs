@@ -9,7 +9,10 @@ use super::deleted_topic::{
     folder_from_pb, folder_to_pb, holder_from_pb, holder_to_pb, keep_from_pb, keep_to_pb, undeleted_from_pb,
     undeleted_to_pb,
 };
-use super::link::{link_from_pb, link_to_pb, mirror_from_pb, mirror_to_pb};
+use super::demotion::{set_demotion_from_pb, set_demotion_to_pb};
+use super::link::{
+    deleted_mirror_from_pb, deleted_mirror_to_pb, link_from_pb, link_to_pb, mirror_from_pb, mirror_to_pb,
+};
 use super::quota::{quota_from_pb, quota_to_pb};
 use super::remote_log::{remote_log_from_pb, remote_log_to_pb};
 use super::reports::{set_generations_from_pb, set_generations_to_pb};
@@ -101,6 +104,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::DeleteTopic { topic_id: id } => Kind::DeleteTopic(pb::DeleteTopic { topic_id: id_bytes(id.0) }),
         MetadataRecord::CreatePartition { topic_id, partition, state } => creation_to_pb(*topic_id, *partition, state),
         MetadataRecord::SetGenerations { broker, generations } => set_generations_to_pb(*broker, generations),
+        MetadataRecord::SetDemotion { broker, demotion } => set_demotion_to_pb(*broker, *demotion),
         MetadataRecord::CreateAcl { id, acl } => Kind::CreateAcl(acl_to_pb(*id, acl)),
         MetadataRecord::DeleteAcl { id } => Kind::DeleteAcl(pb::DeleteAcl { id: id_bytes(*id) }),
         MetadataRecord::SetScramCredential { user, mechanism, credential } => {
@@ -117,6 +121,9 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::ForgetTopic { topic_id: id } => Kind::ForgetTopic(pb::ForgetTopic { topic_id: id_bytes(id.0) }),
         MetadataRecord::MarkUndeleted { topic_id, partitions } => undeleted_to_pb(*topic_id, *partitions),
         MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => folder_to_pb(*topic_id, *deleted_at),
+        MetadataRecord::SetDeletedMirror { link_id, topic, mirror } => {
+            deleted_mirror_to_pb(*link_id, topic, mirror.as_deref())
+        }
         MetadataRecord::SetLink { name, link } => link_to_pb(name, link.as_deref()),
         MetadataRecord::SetMirror { topic_id, mirror } => mirror_to_pb(*topic_id, mirror),
         MetadataRecord::SetQuota { entity, kind, value } => Kind::SetQuota(quota_to_pb(entity, *kind, *value)),
@@ -184,6 +191,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         Kind::DeleteTopic(r) => deletion_from_pb(r)?,
         Kind::CreatePartition(r) => creation_from_pb(r)?,
         Kind::SetGenerations(r) => set_generations_from_pb(r)?,
+        Kind::SetDemotion(r) => set_demotion_from_pb(r),
         Kind::CreateAcl(r) => acl_from_pb(r)?,
         Kind::DeleteAcl(r) => MetadataRecord::DeleteAcl { id: id_from_bytes("delete_acl.id", &r.id)? },
         Kind::SetScramCredential(r) => scram_from_pb(r)?,
@@ -196,6 +204,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         Kind::ForgetTopic(r) => MetadataRecord::ForgetTopic { topic_id: topic_id("topic_id", &r.topic_id)? },
         Kind::MarkUndeleted(r) => undeleted_from_pb(r)?,
         Kind::SetAbandonedFolder(r) => folder_from_pb(r)?,
+        Kind::SetDeletedMirror(r) => deleted_mirror_from_pb(r)?,
         Kind::SetLink(r) => link_from_pb(r)?,
         Kind::SetMirror(r) => mirror_from_pb(r)?,
         Kind::SetQuota(r) => quota_from_pb(r)?,

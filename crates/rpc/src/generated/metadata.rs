@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 40, 34"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -85,6 +85,10 @@ pub mod record {
         SetMirror(super::SetMirror),
         #[prost(message, tag = "33")]
         SetGenerations(super::SetGenerations),
+        #[prost(message, tag = "40")]
+        SetDemotion(super::SetDemotion),
+        #[prost(message, tag = "34")]
+        SetDeletedMirror(super::SetDeletedMirror),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -191,6 +195,28 @@ pub struct SetGenerations {
     pub broker: i32,
     #[prost(message, repeated, tag = "2")]
     pub generations: ::prost::alloc::vec::Vec<DirectoryGeneration>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetDemotion {
+    #[prost(int32, tag = "1")]
+    pub broker: i32,
+    /// Absent: the demotion has ended.
+    #[prost(message, optional, tag = "2")]
+    pub demotion: ::core::option::Option<Demotion>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Demotion {
+    /// Otherwise the disk is slow.
+    #[prost(bool, tag = "1")]
+    pub is_cpu_slow: bool,
+    #[prost(uint32, tag = "2")]
+    pub delay_ms: u32,
+    #[prost(uint32, tag = "3")]
+    pub peer_delay_ms: u32,
+    #[prost(uint32, tag = "4")]
+    pub quiet_period_ms: u32,
+    #[prost(bool, tag = "5")]
+    pub stays_in_sync: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ControllerRegistration {
@@ -525,6 +551,10 @@ pub struct Link {
     pub copies_quotas: bool,
     #[prost(int64, tag = "14")]
     pub bytes_per_second: i64,
+    #[prost(string, tag = "15")]
+    pub excluded_topics: ::prost::alloc::string::String,
+    #[prost(string, tag = "16")]
+    pub excluded_groups: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LinkProperty {
@@ -556,6 +586,42 @@ pub struct SetMirror {
     pub accepts_gaps: bool,
     #[prost(message, repeated, tag = "10")]
     pub ends: ::prost::alloc::vec::Vec<MirrorEnd>,
+    #[prost(message, repeated, tag = "20")]
+    pub offsets: ::prost::alloc::vec::Vec<MirrorOffsets>,
+    #[prost(int64, tag = "11")]
+    pub promotion: i64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetDeletedMirror {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub link_id: ::prost::bytes::Bytes,
+    #[prost(string, tag = "2")]
+    pub topic: ::prost::alloc::string::String,
+    /// Absent: the link forgets the topic.
+    #[prost(message, optional, tag = "3")]
+    pub mirror: ::core::option::Option<DeletedMirror>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DeletedMirror {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub source_topic_id: ::prost::bytes::Bytes,
+    #[prost(int64, repeated, tag = "2")]
+    pub ends: ::prost::alloc::vec::Vec<i64>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MirrorOffsets {
+    #[prost(int64, tag = "1")]
+    pub start: i64,
+    #[prost(int64, tag = "2")]
+    pub source_start: i64,
+    #[prost(int64, tag = "3")]
+    pub needed_from: i64,
+    #[prost(int64, tag = "4")]
+    pub common_end: i64,
+    #[prost(int64, tag = "5")]
+    pub old_end: i64,
+    #[prost(int64, tag = "6")]
+    pub new_end: i64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MirrorFailure {

@@ -57,9 +57,10 @@ pub(super) fn encode(image: &MetadataImage, file: &StaticSettings) -> Bytes {
 fn without_secret(record: MetadataRecord) -> Option<MetadataRecord> {
     match record {
         // Links have credentials. Without its link, a mirror topic is restored as an ordinary topic.
-        MetadataRecord::SetDelegationToken(_) | MetadataRecord::SetLink { .. } | MetadataRecord::SetMirror { .. } => {
-            None
-        }
+        MetadataRecord::SetDelegationToken(_)
+        | MetadataRecord::SetLink { .. }
+        | MetadataRecord::SetMirror { .. }
+        | MetadataRecord::SetDeletedMirror { .. } => None,
         // A setting that is unknown may be a plugin's password.
         MetadataRecord::SetConfig { resource, key, .. }
             if resource.resource_type == ConfigResourceType::Broker

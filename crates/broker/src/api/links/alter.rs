@@ -1,7 +1,10 @@
-//! AlterLink: the active controller decides it. For `create`, this broker first reads the source cluster.
+//! AlterLink: the active controller decides it. For `create` and `rewind`, this broker first reads the source cluster,
+//! and for `delete` it checks the link's account.
 
-use raftsman_metadata::{LinkAction, features};
-use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
+use std::collections::BTreeMap;
+
+use raftsman_metadata::{LinkAction, NoteKind, features};
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse, AlterNote};
 use raftsman_rpc::controller::OperationResult;
 use raftsman_types::ErrorCode;
 
@@ -30,7 +33,13 @@ pub async fn handle(
     mut request: AlterLinkRequest,
     version: i16,
 ) -> Result<AlterLinkResponse, CloseReason> {
-    let supported = features::check_links(&ctx.state.metadata.load());
+    let mut supported = features::check_links(&ctx.state.metadata.load());
+    // An older controller would silently drop the exclusions.
+    if request.action == LinkAction::Exclude.name()
+        || !(request.excluded_topics.is_empty() && request.excluded_groups.is_empty())
+    {
+        supported = supported.and(features::check_link_exclusions(&ctx.state.metadata.load()));
+    }
     let prepared = match (supported, LinkAction::from_name(&request.action)) {
         (Err(message), _) => Err(message.to_owned()),
         (_, Some(LinkAction::Sync)) => Err("Only the link coordinator may use the action sync.".to_owned()),
@@ -42,11 +51,15 @@ pub async fn handle(
                 .await
                 .map_err(|why| format!("Broker {broker} cannot set up the link: {why}"))
         }
+        (_, Some(LinkAction::Rewind)) => {
+            ctx.state.links.prepare(&mut request).await.map_err(|why| format!("Nothing was rewound: {why}"))
+        }
+        (_, Some(LinkAction::Delete)) if !request.force => check_account(ctx, &request.name).await,
         _ => Ok(Vec::new()),
     };
     match prepared {
         Ok(notes) => {
-            let mut response = forward(ctx, request, version).await?;
+            let mut response = forward_in_pages(ctx, request, version).await?;
             response.notes.extend(notes);
             Ok(response)
         }
@@ -56,4 +69,51 @@ pub async fn handle(
             ..Default::default()
         }),
     }
+}
+
+/// Rejects the deletion of a link that has problems, because nothing would report them afterwards.
+async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, String> {
+    let image = ctx.state.metadata.load();
+    let has_mirrors = |id| image.mirrors.values().any(|it| it.link_id == id && !it.state.is_writable());
+    // The controller has the response for these.
+    if image.links.get(name).is_none_or(|link| has_mirrors(link.id)) {
+        return Ok(Vec::new());
+    }
+    drop(image);
+    let Some(link) = ctx.state.links.checked(name).await else { return Ok(Vec::new()) };
+    if !raftsman_link::problems(&link).is_empty() {
+        return Err(format!(
+            "The link {name} has problems, so something in its source may be missing here. `raftsman link describe \
+             {name}` shows them. To accept them, add --force."
+        ));
+    }
+    let unchecked = link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name());
+    Ok(Vec::from_iter(unchecked.then(|| AlterNote {
+        kind: NoteKind::Unchecked.name().into(),
+        message: "The source cannot be read, so it is unknown whether it has new records.".into(),
+        ..Default::default()
+    })))
+}
+
+/// Stops at the first error. Repeating the command continues with the remaining topics.
+async fn forward_in_pages(
+    ctx: &Context,
+    mut request: AlterLinkRequest,
+    version: i16,
+) -> Result<AlterLinkResponse, CloseReason> {
+    let (mut merged, mut topics) = (AlterLinkResponse::default(), BTreeMap::new());
+    for sync in raftsman_link::pages(std::mem::take(&mut request.sync)) {
+        let response = forward(ctx, AlterLinkRequest { sync, ..request.clone() }, version).await?;
+        if response.error_code != 0 {
+            return Ok(response);
+        }
+        merged.is_changed |= response.is_changed;
+        merged.notes.extend(response.notes);
+        for topic in response.topics {
+            if topic.is_changed || !topics.contains_key(&topic.name) {
+                topics.insert(topic.name.clone(), topic);
+            }
+        }
+    }
+    Ok(AlterLinkResponse { topics: topics.into_values().collect(), ..merged })
 }

@@ -1,34 +1,42 @@
 //! CommitLinkOffsets: stores the source cluster's offsets for groups that this broker coordinates.
-//! The mirror epochs keep a late request from overwriting the offsets of a promoted topic.
+//! The mirror epochs keep a late request from overwriting the offsets of a promoted topic, and
+//! `replaces_up_to` keeps the link from rewinding a group that has moved to this cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use raftsman_link::link_coordinator;
-use raftsman_metadata::{Operation, ResourceType};
+use raftsman_metadata::{LinkState, Operation, ResourceType};
 use raftsman_protocol::AnyMessage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
 use raftsman_protocol::messages::commit_link_offsets::{
-    CommitLinkOffsetsRequest, CommitLinkOffsetsResponse, LinkedGroup, LinkedOffset,
+    CommitLinkOffsetsRequest, CommitLinkOffsetsResponse, KeptOffset, LinkedGroup, LinkedOffset, RewoundTopic,
+};
+use raftsman_protocol::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
 };
 use raftsman_protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
-use raftsman_types::{BrokerId, Caller, ErrorCode, TopicId};
+use raftsman_types::{BrokerId, Caller, ErrorCode, Offset, TopicId, Uuid};
 
 use crate::api::authorize::refusable;
 use crate::api::groups::{offset_commit, offset_fetch};
-use crate::api::share::alter_share_group_offsets;
+use crate::api::share::{alter_share_group_offsets, describe_share_group_offsets};
 use crate::api::{CloseReason, Context, internal_topics};
 use crate::quotas::CallerQuotas;
 
 /// The versions that name topics by ID.
 const OFFSET_FETCH_VERSION: i16 = 10;
 const OFFSET_COMMIT_VERSION: i16 = 10;
+const LIST_GROUPS_VERSION: i16 = 5;
+
+/// A group's offsets with their metadata, by topic ID and partition.
+type StoredOffsets = BTreeMap<(Uuid, i32), (Offset, Str)>;
 
 refusable!(CommitLinkOffsetsRequest, Cluster, CommitLinkOffsetsResponse {});
 
@@ -39,10 +47,7 @@ pub async fn handle(
 ) -> Result<CommitLinkOffsetsResponse, CloseReason> {
     internal_topics::create_offsets_topic(ctx).await;
     if link_coordinator(&ctx.state.metadata.load()) != Some(BrokerId(request.sender)) {
-        return Ok(CommitLinkOffsetsResponse {
-            error_code: ErrorCode::NotCoordinator.code(),
-            group_errors: Vec::new(),
-        });
+        return Ok(CommitLinkOffsetsResponse { error_code: ErrorCode::NotCoordinator.code(), ..Default::default() });
     }
     let node = Context {
         caller: Caller::NODE,
@@ -58,23 +63,89 @@ pub async fn handle(
         quotas: CallerQuotas::default(),
         state: ctx.state.clone(),
     };
-    let results = join_all(request.groups.iter().map(|group| commit(&node, group))).await;
-    Ok(CommitLinkOffsetsResponse { error_code: 0, group_errors: results.into_iter().collect::<Result<_, _>>()? })
+    if !request.rewound.is_empty() {
+        return rewind(&node, &request.rewound).await;
+    }
+    let mut response = CommitLinkOffsetsResponse::default();
+    for result in join_all(request.groups.iter().map(|group| copy(&node, group))).await {
+        let (error, kept) = result?;
+        response.group_errors.push(error);
+        response.kept.extend(kept);
+    }
+    if !response.kept.is_empty() {
+        let (groups, _) = ctx.state.coordinator.list_groups(&node.request_context(LIST_GROUPS_VERSION)).await;
+        let active = groups.iter().filter(|it| !matches!(&*it.group_state, "Empty" | "Dead"));
+        let active = BTreeSet::from_iter(active.map(|it| &it.group_id));
+        response.kept.iter_mut().for_each(|it| it.has_members = active.contains(&it.group_id));
+    }
+    Ok(response)
+}
+
+/// Lowers the offsets of all groups on this broker to where a rewind has truncated the topics.
+async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffsetsResponse, CloseReason> {
+    let epochs = BTreeMap::from_iter(topics.iter().map(|it| (it.topic_id, it.mirror_epoch)));
+    let (groups, error) = ctx.state.coordinator.list_groups(&ctx.request_context(LIST_GROUPS_VERSION)).await;
+    let mut response = CommitLinkOffsetsResponse { error_code: error.code(), ..Default::default() };
+    for listed in groups {
+        let is_share = listed.group_type.eq_ignore_ascii_case("share");
+        let group = LinkedGroup { group_id: listed.group_id, is_share, ..Default::default() };
+        let (stored, mut error) = stored_offsets(ctx, &group).await?;
+        let image = ctx.state.metadata.load();
+        let lowered = stored.into_iter().filter_map(|((topic_id, partition), (stored, _))| {
+            let mirror = image.mirrors.get(&TopicId(topic_id))?;
+            let is_rewound = mirror.state == LinkState::Truncating && epochs.get(&topic_id) == Some(&mirror.epoch);
+            let offset = mirror.offsets_of(partition).common_end;
+            (is_rewound && stored > offset).then(|| LinkedOffset { topic_id, partition, offset, ..Default::default() })
+        });
+        let lowered: Vec<_> = lowered.collect();
+        if error == 0 && !lowered.is_empty() {
+            error = commit(ctx, &group, &lowered).await?;
+        }
+        match ErrorCode::from_code(error) {
+            ErrorCode::None | ErrorCode::GroupIdNotFound => {}
+            ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup => response.waiting_groups.push(group.group_id),
+            _ => response.group_errors.push(error),
+        }
+    }
+    Ok(response)
+}
+
+/// Returns the group's error code, and the local offsets that stay because they are ahead.
+async fn copy(ctx: &Context, group: &LinkedGroup) -> Result<(i16, Vec<KeptOffset>), CloseReason> {
+    let (stored, error) = stored_offsets(ctx, group).await?;
+    let image = ctx.state.metadata.load();
+    let mirror = |it: &LinkedOffset| image.mirrors.get(&TopicId(it.topic_id));
+    let is_current =
+        |it: &LinkedOffset| mirror(it).is_some_and(|mirror| mirror.epoch == it.mirror_epoch && mirror.state.follows());
+    if !group.offsets.iter().all(is_current) {
+        return Ok((ErrorCode::FencedLeaderEpoch.code(), Vec::new()));
+    }
+    if error != 0 && error != ErrorCode::GroupIdNotFound.code() {
+        return Ok((error, Vec::new()));
+    }
+    let (mut changed, mut kept, mut is_behind_promotion) = (Vec::new(), Vec::new(), false);
+    for sent in &group.offsets {
+        let LinkedOffset { topic_id, partition, .. } = *sent;
+        let (offset, metadata) = stored.get(&(topic_id, partition)).cloned().unwrap_or((-1, Str::default()));
+        let is_unchanged = offset == sent.offset && *metadata == *sent.metadata.as_deref().unwrap_or_default();
+        if offset > sent.offset.max(sent.replaces_up_to) {
+            kept.push(KeptOffset { group_id: group.group_id.clone(), has_members: false, topic_id, partition, offset });
+        } else if !(is_unchanged && group.skips_unchanged) {
+            changed.push(sent.clone());
+            is_behind_promotion |=
+                offset.max(0) < sent.offset && mirror(sent).is_some_and(|it| it.state.is_promoting());
+        }
+    }
+    let error = if changed.is_empty() { 0 } else { commit(ctx, group, &changed).await? };
+    // Such a group would read records again if its topics were promoted without these offsets.
+    let has_members = matches!(ErrorCode::from_code(error), ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup);
+    Ok((if has_members && is_behind_promotion { ErrorCode::GroupSubscribedToTopic.code() } else { error }, kept))
 }
 
 /// Returns the group's error code. The coordinator rejects a group with members.
-async fn commit(ctx: &Context, group: &LinkedGroup) -> Result<i16, CloseReason> {
+async fn commit(ctx: &Context, group: &LinkedGroup, offsets: &[LinkedOffset]) -> Result<i16, CloseReason> {
     let (image, group_id) = (ctx.state.metadata.load(), group.group_id.clone());
-    let is_current = |it: &LinkedOffset| {
-        image
-            .mirrors
-            .get(&TopicId(it.topic_id))
-            .is_some_and(|mirror| mirror.epoch == it.mirror_epoch && mirror.state.follows())
-    };
-    if !group.offsets.iter().all(is_current) {
-        return Ok(ErrorCode::FencedLeaderEpoch.code());
-    }
-    let by_topic = group.offsets.chunk_by(|a, b| a.topic_id == b.topic_id);
+    let by_topic = offsets.chunk_by(|a, b| a.topic_id == b.topic_id);
     if group.is_share {
         let partition = |it: &LinkedOffset| AlterShareGroupOffsetsRequestPartition {
             partition_index: it.partition,
@@ -100,26 +171,33 @@ async fn commit(ctx: &Context, group: &LinkedGroup) -> Result<i16, CloseReason> 
         partitions: all.iter().map(partition).collect(),
     });
     let request = OffsetCommitRequest { group_id, topics: topics.collect(), ..Default::default() };
-    let error = error_of(&offset_commit::handle(ctx, request, OFFSET_COMMIT_VERSION).await?);
-    if error == ErrorCode::UnknownMemberId.code() && is_behind_promotion(ctx, group).await? {
-        return Ok(ErrorCode::GroupSubscribedToTopic.code());
-    }
-    Ok(error)
+    Ok(error_of(&offset_commit::handle(ctx, request, OFFSET_COMMIT_VERSION).await?))
 }
 
-/// Whether the group would read records again if its topics were promoted without these offsets.
-async fn is_behind_promotion(ctx: &Context, group: &LinkedGroup) -> Result<bool, CloseReason> {
-    let groups = vec![OffsetFetchRequestGroup { group_id: group.group_id.clone(), topics: None, ..Default::default() }];
+/// The group's offsets in this cluster, and the error code with which they were read.
+async fn stored_offsets(ctx: &Context, group: &LinkedGroup) -> Result<(StoredOffsets, i16), CloseReason> {
+    let (group_id, mut stored) = (group.group_id.clone(), StoredOffsets::new());
+    if group.is_share {
+        let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id, topics: None }];
+        let described =
+            describe_share_group_offsets::handle(ctx, DescribeShareGroupOffsetsRequest { groups }, 0).await?;
+        for topic in described.groups.iter().flat_map(|group| &group.topics) {
+            for it in &topic.partitions {
+                stored.insert((topic.topic_id, it.partition_index), (it.start_offset, Str::default()));
+            }
+        }
+        return Ok((stored, error_of(&described)));
+    }
+    let groups = vec![OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() }];
     let fetched =
         offset_fetch::handle(ctx, OffsetFetchRequest { groups, ..Default::default() }, OFFSET_FETCH_VERSION).await?;
-    let (image, mut stored) = (ctx.state.metadata.load(), BTreeMap::new());
     for topic in fetched.groups.iter().flat_map(|group| &group.topics) {
-        stored.extend(topic.partitions.iter().map(|it| ((topic.topic_id, it.partition_index), it.committed_offset)));
+        for it in &topic.partitions {
+            let metadata = it.metadata.clone().unwrap_or_default();
+            stored.insert((topic.topic_id, it.partition_index), (it.committed_offset, metadata));
+        }
     }
-    Ok(group.offsets.iter().any(|it| {
-        image.mirrors.get(&TopicId(it.topic_id)).is_some_and(|mirror| mirror.state.is_promoting())
-            && stored.get(&(it.topic_id, it.partition)).copied().unwrap_or(0) < it.offset
-    }))
+    Ok((stored, error_of(&fetched)))
 }
 
 fn error_of(response: &dyn AnyMessage) -> i16 {

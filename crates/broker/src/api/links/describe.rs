@@ -1,7 +1,11 @@
 //! DescribeLinks: the state and lag of links and their topics.
 
+use raftsman_link::Summary;
 use raftsman_metadata::NoteKind;
-use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribeLinksResponse};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::describe_links::{
+    DescribeLinksRequest, DescribeLinksResponse, DescribedLink, LinkNote,
+};
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
@@ -9,9 +13,7 @@ use crate::api::{CloseReason, Context};
 
 const DENIED: &str = "Viewing cluster links requires the Describe permission on the cluster.";
 
-/// The kinds of notes whose subject is a topic.
-const OF_TOPICS: [NoteKind; 5] =
-    [NoteKind::NameTaken, NoteKind::Permission, NoteKind::Setting, NoteKind::Topic, NoteKind::Waiting];
+const HIDDEN: &str = "The link has a problem with a topic or group that you may not describe.";
 
 pub async fn handle(
     ctx: &Context,
@@ -25,11 +27,27 @@ pub async fn handle(
         return Ok(DescribeLinksResponse { error_code, error_message, ..Default::default() });
     }
     let mut links = ctx.state.links.respond(&request).await;
-    let is_visible =
-        |topic: &str| request.is_local || topic.is_empty() || ctx.permits(Operation::Describe, Resource::Topic(topic));
-    for link in &mut links {
-        link.topics.retain(|topic| is_visible(&topic.name));
-        link.notes.retain(|note| OF_TOPICS.iter().all(|kind| note.kind != kind.name()) || is_visible(&note.subject));
+    if !request.is_local {
+        links.iter_mut().for_each(|link| hide_unauthorized(ctx, link));
     }
     Ok(DescribeLinksResponse { links, ..Default::default() })
+}
+
+/// Removes the topics and groups that the caller may not describe. Their problems still fail the link.
+fn hide_unauthorized(ctx: &Context, link: &mut DescribedLink) {
+    let may_describe = |resource: Resource<'_>| ctx.permits(Operation::Describe, resource);
+    let is_visible = |note: &LinkNote| match NoteKind::from_name(&note.kind) {
+        _ if note.subject.is_empty() => true,
+        Some(kind) if kind.is_about_group() => may_describe(Resource::Group(&note.subject)),
+        Some(kind) if !kind.is_about_topic() => true,
+        _ => may_describe(Resource::Topic(&note.subject)),
+    };
+    let hidden_topics: Vec<_> = link.topics.extract_if(.., |it| !may_describe(Resource::Topic(&it.name))).collect();
+    let hidden_problems = link.notes.extract_if(.., |note| !is_visible(note)).filter(|note| note.is_problem).count();
+    link.following_groups.retain(|id| may_describe(Resource::Group(id)));
+    let hidden = Summary::of_topics(&hidden_topics);
+    if hidden_problems > 0 || hidden.failed > 0 || hidden.is_unavailable {
+        let (kind, subject) = (NoteKind::Permission.name().into(), Str::default());
+        link.notes.push(LinkNote { kind, subject, message: HIDDEN.into(), is_problem: true });
+    }
 }

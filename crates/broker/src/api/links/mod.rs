@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use raftsman_coordinator::groups::Groups;
-use raftsman_link::{LinkHost, LinkService, LocalCluster};
+use raftsman_link::{CredentialSettings, LinkHost, LinkService, LocalCluster};
 use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, CommitLinkOffsetsResponse};
@@ -37,7 +37,11 @@ pub(crate) fn link_service(
     LinkService::new(LinkHost {
         node_id: config.node_id,
         sync_interval: Duration::from_millis(sync_interval_ms.unsigned_abs().into()),
-        config_dir: node::LINK_CONFIG_DIR.set_in(&config.raw).map(PathBuf::from),
+        credentials: CredentialSettings {
+            config_dir: node::LINK_CONFIG_DIR.set_in(&config.raw).map(PathBuf::from),
+            key: node::LINK_CREDENTIALS_KEY.set_in(&config.raw),
+            old_key: node::LINK_CREDENTIALS_OLD_KEY.set_in(&config.raw),
+        },
         images: metadata.subscribe(),
         replicas: replicas.clone(),
         cluster: Box::new(OwnCluster { metadata: metadata.clone(), controller: controller.clone(), peers }),

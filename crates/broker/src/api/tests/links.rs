@@ -73,7 +73,8 @@ async fn a_late_copy_of_group_offsets_is_fenced() {
     }];
     let request = CommitLinkOffsetsRequest {
         sender: 1,
-        groups: vec![LinkedGroup { group_id: "readers".into(), is_share: false, offsets }],
+        groups: vec![LinkedGroup { group_id: "readers".into(), offsets, ..Default::default() }],
+        ..Default::default()
     };
     loop {
         match ErrorCode::from_code(sole.broker.ask(&request, 0).await.unwrap().group_errors[0]) {

@@ -104,6 +104,8 @@ impl SoleBroker {
             failures: [].into(),
             complete_at: raftsman_types::WallTime(0),
             accepts_gaps: false,
+            promotion: 0,
+            offsets: Vec::new(),
             ends: Vec::new(),
         };
         self.image.mirrors.insert(AT.topic_id, Arc::new(mirror));

@@ -189,7 +189,9 @@ fn plan(
     }
     if resource.resource_type == ConfigResourceType::Topic {
         let mut changed = before.keys().chain(after.keys()).filter(|key| before.get(*key) != after.get(*key));
-        if changed.any(|key| Mirror::follows_setting(key)) {
+        // Turning tiered storage off deletes the remote records.
+        let [was_tiered, is_tiered] = [&before, &after].map(|it| topic::REMOTE_STORAGE_ENABLE.set_in(it) == Some(true));
+        if changed.any(|key| Mirror::follows_setting(key)) || (was_tiered && !is_tiered) {
             check_not_mirrored(image, &resource.name)?;
         }
         check_tiering(context, image, &before, &after)?;

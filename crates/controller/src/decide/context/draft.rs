@@ -104,6 +104,13 @@ impl Draft {
         }
     }
 
+    /// Like [`Draft::may_split`], between changes that belong in one entry if they can fit.
+    pub fn split_if_oversized(&mut self) {
+        if self.open_bytes >= TOPIC_BYTES {
+            self.may_split();
+        }
+    }
+
     /// Makes the changes that a client asked for in one topic. They go into one entry, so that no
     /// broker sees a part of them and a controller that fails leaves all or none. Only changes of
     /// over 10,000 existing partitions can exceed an entry and be split.

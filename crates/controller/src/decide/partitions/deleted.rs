@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_metadata::{
-    DeletedTopic, MetadataImage, MetadataRecord, PartitionImage, RecoveryState, TopicImage, features,
+    DeletedMirror, DeletedTopic, MetadataImage, MetadataRecord, PartitionImage, RecoveryState, TopicImage, features,
 };
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode, PartitionEpoch, TopicId, TopicIdPartition, WallTime};
 
@@ -45,7 +45,19 @@ pub(in crate::decide) fn delete(context: &DecisionContext<'_>, draft: &mut Draft
     } else if draft.image().remote_logs_of(topic_id).next().is_some() {
         abandon_folder(draft, topic_id, deleted_at);
     }
+    record_deleted_mirror(draft, topic);
     draft.push(MetadataRecord::DeleteTopic { topic_id });
+}
+
+/// Keeps a topic that a link has made writable in the link's account, so that it is not copied again.
+fn record_deleted_mirror(draft: &mut Draft, topic: &TopicImage) {
+    let image = draft.image();
+    let Some(mirror) = image.mirrors.get(&topic.id).filter(|it| it.state.is_writable()) else { return };
+    if features::has_link_accounts(image) && image.links.get(&mirror.link).is_some_and(|link| link.id == mirror.link_id)
+    {
+        let (link_id, mirror) = (mirror.link_id, Some(Arc::new(DeletedMirror::of(mirror))));
+        draft.push(MetadataRecord::SetDeletedMirror { link_id, topic: topic.name.clone(), mirror });
+    }
 }
 
 fn abandon_folder(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {

@@ -11,7 +11,7 @@ import { ask } from './server.js';
  */
 
 /** @type {Record<string, string>} */
-const TONES = { following: 'good', promoted: '', 'failed-over': '', failed: 'bad', unavailable: 'bad' };
+const TONES = { following: 'good', promoted: '', 'failed-over': '', failed: 'bad', incomplete: 'bad', unavailable: 'bad' };
 
 /** @param {Status} status */
 const stateOf = ({ state }) => h('span', { class: `state ${TONES[state] ?? 'warn'}` }, state);

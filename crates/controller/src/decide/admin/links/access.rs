@@ -1,12 +1,17 @@
 //! Copies the source's ACLs and quotas.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 use std::sync::Arc;
 
-use raftsman_metadata::{MetadataRecord, NoteKind, Operation, Permission, QuotaEntity, Resource, ResourceType};
+use raftsman_metadata::{
+    Acl, MetadataImage, MetadataRecord, NoteKind, Operation, PatternType, Permission, QuotaEntity, Resource,
+    ResourceType,
+};
 use raftsman_protocol::messages::alter_client_quotas::OpData;
 use raftsman_protocol::messages::alter_link::{LinkSync, SourceAcl, SourceQuota};
 use raftsman_protocol::messages::create_acls::AclCreation;
+use raftsman_types::Uuid;
 use rand::Rng;
 
 use super::change::{LinkChange, invalid};
@@ -14,6 +19,43 @@ use crate::decide::admin::{acls, alter_client_quotas};
 
 /// The ID of a copied ACL starts with this many bytes of its link's ID. A link deletes only such ACLs.
 const OWNER_BYTES: usize = 8;
+
+/// The topics that a link has made writable, and their users. These applications run in this cluster, so
+/// fencing them or cleaning up in the source must not lock them out.
+struct MovedApplications<'a> {
+    topics: BTreeSet<Arc<str>>,
+    principals: BTreeSet<&'a str>,
+}
+
+impl<'a> MovedApplications<'a> {
+    fn of(image: &'a MetadataImage, link_id: Uuid) -> MovedApplications<'a> {
+        let writable = image.mirrors_of(link_id).into_iter().filter(|(_, mirror)| mirror.state.is_writable());
+        let names =
+            writable.map(|(topic, _)| &topic.name).chain(image.deleted_mirrors_of(link_id).map(|(name, _)| name));
+        let mut moved = MovedApplications { topics: names.cloned().collect(), principals: BTreeSet::new() };
+        let grants =
+            image.acls.iter().filter(|(_, acl)| acl.permission == Permission::Allow && moved.covers_topic(acl));
+        moved.principals = grants.map(|(_, acl)| &*acl.principal).collect();
+        moved
+    }
+
+    fn covers_topic(&self, acl: &Acl) -> bool {
+        let from = if &*acl.name == "*" { "" } else { &*acl.name };
+        let next = self.topics.range::<str, _>((Bound::Included(from), Bound::Unbounded)).next();
+        acl.resource_type == ResourceType::Topic && next.is_some_and(|topic| acl.covers(topic))
+    }
+
+    /// Whether a change is not copied. A change of a pattern or of a group's ACL follows unless it `restricts`.
+    fn is_frozen(&self, acl: &Acl, restricts: bool) -> bool {
+        match acl.resource_type {
+            ResourceType::Topic => {
+                let is_of_one_topic = acl.pattern_type == PatternType::Literal && &*acl.name != "*";
+                (restricts || is_of_one_topic) && self.covers_topic(acl)
+            }
+            _ => restricts && self.principals.contains(&*acl.principal),
+        }
+    }
+}
 
 impl LinkChange<'_> {
     pub fn copy_access(&mut self, sync: &LinkSync, rng: &mut impl Rng) {
@@ -78,9 +120,27 @@ impl LinkChange<'_> {
                 }
             }
         }
-        let (present, owner) = (&self.call.context.image.acls, &self.link.id.0[..OWNER_BYTES]);
-        let obsolete: Vec<_> =
-            present.iter().filter(|(id, acl)| id.0.starts_with(owner) && !wanted.contains(&***acl)).collect();
+        self.replace_acls(wanted, rng);
+    }
+
+    fn replace_acls(&mut self, mut wanted: BTreeSet<Acl>, rng: &mut impl Rng) {
+        let (image, link_id) = (self.call.context.image, self.link.id);
+        let (present, owner, moved) = (&image.acls, &link_id.0[..OWNER_BYTES], MovedApplications::of(image, link_id));
+        let (kept, obsolete): (Vec<_>, Vec<_>) = present
+            .iter()
+            .filter(|(id, acl)| id.0.starts_with(owner) && !wanted.contains(&***acl))
+            .partition(|(_, acl)| moved.is_frozen(acl, acl.permission == Permission::Allow));
+        let mut frozen = BTreeSet::from_iter(kept.iter().map(|(_, acl)| acl.principal.clone()));
+        wanted.retain(|acl| {
+            let is_frozen = !present.contains(acl) && moved.is_frozen(acl, acl.permission == Permission::Deny);
+            frozen.extend(is_frozen.then(|| acl.principal.clone()));
+            !is_frozen
+        });
+        for principal in frozen {
+            let message =
+                "Some ACL changes in the source are not copied, because they affect users of a promoted topic.";
+            self.note(NoteKind::Acl, &principal, message.to_owned());
+        }
         // Restrictions come first, in case the changes need several entries.
         for created in [Permission::Deny, Permission::Allow] {
             for acl in wanted.iter().filter(|acl| acl.permission == created && !present.contains(acl)) {

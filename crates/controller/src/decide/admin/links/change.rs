@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_metadata::{Link, LinkState, MetadataRecord, Mirror, NoteKind, Operation, Resource};
@@ -87,13 +88,15 @@ impl<'a> LinkChange<'a> {
 
     /// Adds the named topics to the response, or all topics of the link.
     pub fn report_topics(&mut self, names: &[Str]) {
+        let names = BTreeSet::from_iter(names.iter().map(|name| &**name));
         for (topic, mirror) in self.draft.image().mirrors_of(self.link.id) {
-            if names.is_empty() || names.iter().any(|name| *name == *topic.name) {
+            if names.is_empty() || names.contains(&*topic.name) {
                 self.response.topics.push(AlteredTopic {
                     name: Str::copy_from(&topic.name),
                     partitions: topic.partitions.len() as i32,
                     state: mirror.state.name().into(),
                     is_changed: self.call.context.image.mirrors.get(&topic.id) != Some(mirror),
+                    common_ends: mirror.offsets.iter().map(|it| it.common_end).collect(),
                 });
             }
         }

@@ -35,7 +35,13 @@ pub(super) fn configure(
     for (topic, _) in existing.iter().flat_map(|link| image.mirrors_of(link.id)) {
         authorize(call, Operation::Alter, &topic.name)?;
     }
-    let texts = [&request.bootstrap_servers, &request.topic_pattern, &request.group_pattern];
+    let texts = [
+        &request.bootstrap_servers,
+        &request.topic_pattern,
+        &request.group_pattern,
+        &request.excluded_topics,
+        &request.excluded_groups,
+    ];
     let texts = request.properties.iter().flat_map(|it| [&it.key, &it.value]).chain(texts);
     let problem = if validate_topic_name(name).is_err() {
         format!("{name:?} is not a valid link name: use up to 249 ASCII letters, digits, '.', '_' and '-'.")
@@ -73,6 +79,8 @@ fn settings(request: &AlterLinkRequest) -> LinkSettings {
         properties,
         topic_pattern: request.topic_pattern.to_string(),
         group_pattern: request.group_pattern.to_string(),
+        excluded_topics: request.excluded_topics.to_string(),
+        excluded_groups: request.excluded_groups.to_string(),
         skips_schemas: request.skips_schemas,
         copies_acls: request.copies_acls,
         copies_quotas: request.copies_quotas,
@@ -81,7 +89,7 @@ fn settings(request: &AlterLinkRequest) -> LinkSettings {
 }
 
 /// The message omits the name, which the caller may not be allowed to see.
-fn authorize(call: &Call<'_>, operation: Operation, topic: &str) -> Result<(), RequestError> {
+pub(super) fn authorize(call: &Call<'_>, operation: Operation, topic: &str) -> Result<(), RequestError> {
     if call.is_authorized(operation, Resource::Topic(topic)) {
         return Ok(());
     }
@@ -95,6 +103,9 @@ impl LinkChange<'_> {
         let mut chosen = if request.topics.is_empty() { image.mirrors_of(self.link.id) } else { Vec::new() };
         for name in &request.topics {
             authorize(self.call, Operation::Alter, name)?;
+            if action == LinkAction::Recopy && self.forget_deleted(name)? {
+                continue;
+            }
             let found = image.topic_by_name(name).and_then(|topic| Some((topic, image.mirrors.get(&topic.id)?)));
             let unknown = || invalid(format!("{name} is not a topic of the link {}.", self.name));
             chosen.push(found.filter(|(_, mirror)| mirror.link_id == self.link.id).ok_or_else(unknown)?);
@@ -102,19 +113,50 @@ impl LinkChange<'_> {
         if action == LinkAction::Recopy && request.topics.is_empty() {
             return Err(invalid("Name the topics to copy again with --topic."));
         }
+        let (mut reported, mut promotion) = (request.topics.clone(), 0);
+        match action {
+            LinkAction::Promote => promotion = self.join_promotions(&chosen),
+            LinkAction::Failover => {}
+            _ if request.topics.is_empty() => {}
+            _ => reported.extend(self.cancel_promotions(&chosen)),
+        }
         for (topic, mirror) in chosen {
             authorize(self.call, Operation::Alter, &topic.name)?;
-            let changed = self.after(action, request, &topic.name, mirror)?;
+            let mut changed = self.after(action, request, &topic.name, mirror)?;
+            if !changed.state.is_writable() {
+                changed.promotion = promotion;
+            }
             self.store_mirror(topic.id, changed);
-            self.draft.may_split();
+            self.draft.split_if_oversized();
         }
         if request.topics.is_empty() {
             self.link.state = self.link.state.after(action).unwrap_or(self.link.state);
             self.store_link();
             self.close_if_done(false);
         }
-        self.report_topics(&request.topics);
+        self.report_topics(&reported);
         Ok(())
+    }
+
+    /// Lets the link copy a topic again that was deleted after it became writable. Returns whether it is one.
+    fn forget_deleted(&mut self, topic: &str) -> Result<bool, RequestError> {
+        let (image, link_id, topic) = (self.call.context.image, self.link.id, Arc::<str>::from(topic));
+        if !image.deleted_mirrors.contains_key(&(link_id, topic.clone())) {
+            return Ok(false);
+        }
+        if !self.link.state.copies() {
+            return Err(invalid(format!(
+                "Cannot recopy topic {topic}, because the link is {}.",
+                self.link.state.name()
+            )));
+        }
+        if image.topic_ids.contains_key(&topic) {
+            return Err(invalid(format!(
+                "Cannot recopy topic {topic}, because a new topic has its name. Delete that topic first."
+            )));
+        }
+        self.draft.push(MetadataRecord::SetDeletedMirror { link_id, topic, mirror: None });
+        Ok(true)
     }
 
     fn after(

@@ -4,7 +4,10 @@
 mod access;
 mod change;
 mod commands;
+mod exclude;
 mod progress;
+mod promotion;
+mod rewind;
 mod topics;
 
 use raftsman_metadata::{LinkAction, Operation, Resource, features};
@@ -63,7 +66,7 @@ fn decide(
             change.store_link();
             change.copy_access(sync, rng);
             if action == LinkAction::Sync {
-                sync.updates.iter().for_each(|update| change.update(update, &sync.topics, rng));
+                change.apply_updates(sync, rng);
             }
             sync.topics.iter().for_each(|topic| change.follow(topic, action == LinkAction::Create, rng));
             change.close_if_done(sync.is_complete);
@@ -71,6 +74,8 @@ fn decide(
                 change.report_topics(&[]);
             }
         }
+        LinkAction::Rewind => change.rewind(request, rng)?,
+        LinkAction::Exclude => change.exclude(request)?,
         LinkAction::Delete => change.delete(request)?,
         _ => change.command(action, request)?,
     }

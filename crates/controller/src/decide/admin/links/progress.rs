@@ -5,7 +5,7 @@ use raftsman_metadata::{
     CopyFailure, LinkState, MetadataRecord, Mirror, MirrorEnd, NoteKind, PartitionChange, TopicImage,
 };
 use raftsman_protocol::messages::alter_link::{MirrorUpdate, SourceTopic, UpdatedEnd};
-use raftsman_types::{TopicId, WallTime};
+use raftsman_types::{Offset, TopicId, WallTime};
 use rand::Rng;
 
 use super::change::LinkChange;
@@ -38,18 +38,31 @@ impl LinkChange<'_> {
             }
             Some(next) => self.advance(&topic, mirror, next, &update.ends),
         }
-        self.draft.may_split();
     }
 
     fn advance(&mut self, topic: &TopicImage, mut mirror: Mirror, next: LinkState, ends: &[UpdatedEnd]) {
-        let end = |it: &UpdatedEnd| MirrorEnd {
-            offset: it.end_offset,
+        // A failover can interrupt an adoption or a rewind. Later records are then not the source's.
+        let limit = |index: usize| match mirror.ends.get(index) {
+            _ if mirror.ends.is_empty() => Offset::MAX,
+            end => end.map_or(0, |end| end.offset),
+        };
+        let end = |(index, it): (usize, &UpdatedEnd)| MirrorEnd {
+            offset: it.end_offset.min(limit(index)),
             source_offset: it.source_end_offset,
             aborted_producers: it.open_transactions.clone(),
         };
+        let reached = ends.iter().enumerate().map(end).collect();
+        for (offsets, end) in mirror.offsets.iter_mut().zip(ends) {
+            match mirror.state {
+                // A repeated rewind may find a log that is already truncated.
+                LinkState::Stopping => offsets.old_end = offsets.old_end.max(end.end_offset),
+                LinkState::Truncating => offsets.new_end = end.end_offset,
+                _ => {}
+            }
+        }
         (mirror.state, mirror.epoch) = (next, self.epoch_after(mirror.epoch));
         match next {
-            LinkState::Promoted | LinkState::Aborting => mirror.ends = ends.iter().map(end).collect(),
+            LinkState::Promoted | LinkState::Aborting => mirror.ends = reached,
             LinkState::Following => (mirror.state, mirror.ends) = (self.first_state(), Vec::new()),
             _ => {}
         }
@@ -62,7 +75,7 @@ impl LinkChange<'_> {
     }
 }
 
-fn are_of_current_leaders(ends: &[UpdatedEnd], topic: &TopicImage) -> bool {
+pub(super) fn are_of_current_leaders(ends: &[UpdatedEnd], topic: &TopicImage) -> bool {
     topic
         .partitions
         .values()

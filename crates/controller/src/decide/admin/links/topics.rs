@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use raftsman_metadata::{
-    ConfigResource, LinkState, Mirror, MirrorEnd, NoteKind, Operation, Resource, Settings, TopicImage,
+    ConfigResource, LinkState, Mirror, MirrorEnd, MirrorOffsets, NoteKind, Operation, Resource, Settings, TopicImage,
+    features,
 };
-use raftsman_protocol::messages::alter_link::SourceTopic;
+use raftsman_protocol::messages::alter_link::{SourceLog, SourceTopic};
 use raftsman_protocol::messages::create_partitions::CreatePartitionsTopic;
 use raftsman_protocol::messages::create_topics::CreatableTopic;
 use raftsman_settings::TopicConfig;
@@ -33,6 +34,7 @@ impl LinkChange<'_> {
             }
             (_, Some(_)) => Ok(()),
             _ if !self.link.state.copies() || is_internal_topic(&source.name) => Ok(()),
+            _ if self.was_deleted(source) => Ok(()),
             _ if !self.owner_may(Operation::Alter, Resource::Topic(&source.name)) => {
                 let message = format!(
                     "{} created the link, and needs the Alter permission on this topic in this cluster.",
@@ -45,7 +47,11 @@ impl LinkChange<'_> {
                 Ok(())
             }
             (Some(_), None) => {
-                let message = "This cluster already has a topic of this name. If you delete it, the link copies the source's topic.";
+                let message = format!(
+                    "This cluster already has a topic of this name. To set its own records aside and follow the \
+                     source, run `raftsman link rewind {} --topic TOPIC`, or delete the topic.",
+                    self.name
+                );
                 Err(refusal(ErrorCode::TopicAlreadyExists, message))
             }
             (None, None) => self.create(source, None, rng),
@@ -61,7 +67,13 @@ impl LinkChange<'_> {
         self.draft.may_split();
     }
 
-    fn new_mirror(&self, source: &SourceTopic, replaced: Option<&TopicImage>) -> Mirror {
+    /// Whether this link's copy of the topic was deleted after it became writable.
+    pub fn was_deleted(&self, source: &SourceTopic) -> bool {
+        let deleted = self.draft.image().deleted_mirrors.get(&(self.link.id, (&source.name).into()));
+        deleted.is_some_and(|it| it.has_source(TopicId(source.topic_id)))
+    }
+
+    pub fn new_mirror(&self, source: &SourceTopic, replaced: Option<&TopicImage>) -> Mirror {
         let earlier = replaced.and_then(|topic| self.draft.image().mirrors.get(&topic.id));
         Mirror {
             link: self.name.clone(),
@@ -72,6 +84,8 @@ impl LinkChange<'_> {
             failures: BTreeMap::new(),
             complete_at: self.call.context.wall_time,
             accepts_gaps: false,
+            promotion: 0,
+            offsets: Vec::new(),
             ends: Vec::new(),
         }
     }
@@ -79,9 +93,16 @@ impl LinkChange<'_> {
     fn adopt(&mut self, topic: &TopicImage, source: &SourceTopic) {
         let end = |offset: &i64| MirrorEnd { offset: *offset, source_offset: -1, aborted_producers: Vec::new() };
         let (ends, complete_at) = (source.promoted_ends.iter().map(end).collect(), WallTime(source.promoted_ms));
+        let start = |start: &i64| MirrorOffsets { source_start: *start, ..Default::default() };
+        let offsets = source.promoted_starts.iter().map(start).collect::<Vec<_>>();
+        if !offsets.is_empty()
+            && let Err(message) = features::check_link_option(self.draft.image(), "a source with a start position")
+        {
+            return self.note(NoteKind::Topic, &source.name, message);
+        }
         self.store_mirror(
             topic.id,
-            Mirror { state: LinkState::Adopting, ends, complete_at, ..self.new_mirror(source, Some(topic)) },
+            Mirror { state: LinkState::Adopting, ends, complete_at, offsets, ..self.new_mirror(source, Some(topic)) },
         );
     }
 
@@ -93,8 +114,12 @@ impl LinkChange<'_> {
         replaced: Option<&TopicImage>,
         rng: &mut impl Rng,
     ) -> Result<(), RequestError> {
-        let (context, settings, mirror) =
+        let (context, settings, mut mirror) =
             (self.call.context, self.settings(source)?, self.new_mirror(source, replaced));
+        if source.logs.iter().any(|log| log.first_wanted > log.start) {
+            let start = |log: &SourceLog| MirrorOffsets { start: log.first_wanted, ..Default::default() };
+            mirror.offsets = source.logs.iter().map(start).collect();
+        }
         let mut without_old = Draft::new(self.draft.image());
         replaced.iter().for_each(|old| deleted::delete(context, &mut without_old, old));
         let wanted = CreatableTopic {
@@ -108,13 +133,23 @@ impl LinkChange<'_> {
         let topic_id = create_topics::new_topic_id(self.draft.image(), rng);
         create_topics::add_topic(&mut self.draft, &(&source.name).into(), topic_id, settings);
         self.store_mirror(topic_id, mirror);
+        if let Some(count) =
+            plan.replicas.first().map(Vec::len).filter(|count| *count < source.replicas.max(0) as usize)
+        {
+            let message = format!(
+                "The replication factor is {count} here, but {} in the source cluster. New mirror topics use \
+                 default.replication.factor, and kafka-reassign-partitions adds replicas to existing ones.",
+                source.replicas
+            );
+            self.note(NoteKind::Replicas, &source.name, message);
+        }
         for (partition, replicas) in (0..).zip(plan.replicas) {
             create(&mut self.draft, topic_id, &source.name, partition, replicas);
         }
         Ok(())
     }
 
-    fn align(&mut self, topic: &TopicImage, source: &SourceTopic, rng: &mut impl Rng) -> Result<(), RequestError> {
+    pub fn align(&mut self, topic: &TopicImage, source: &SourceTopic, rng: &mut impl Rng) -> Result<(), RequestError> {
         let present = topic.partitions.len() as i32;
         if source.partitions > present {
             let count = source.partitions.min(present + MAX_PARTITIONS_PER_REQUEST as i32);

@@ -1,0 +1,95 @@
+//! Keeps a promotion all or nothing: its topics become writable together, and are cancelled together.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use raftsman_metadata::{LinkState, Mirror, TopicImage, features};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::{LinkSync, MirrorUpdate};
+use raftsman_types::TopicId;
+use rand::Rng;
+
+use super::change::LinkChange;
+use super::progress::are_of_current_leaders;
+
+pub(super) type Chosen<'a> = [(&'a Arc<TopicImage>, &'a Arc<Mirror>)];
+
+impl<'a> LinkChange<'a> {
+    /// Applies the link coordinator's updates, except for promotions that one of their topics cannot complete.
+    pub fn apply_updates(&mut self, sync: &LinkSync, rng: &mut impl Rng) {
+        let (promoting, others): (Vec<_>, Vec<_>) =
+            sync.updates.iter().partition(|update| update.state == LinkState::Promoted.code());
+        for update in others {
+            self.update(update, &sync.topics, rng);
+            self.draft.may_split();
+        }
+        let incomplete = if promoting.is_empty() { BTreeSet::new() } else { self.incomplete_promotions(&promoting) };
+        for update in promoting {
+            let mirror = self.draft.image().mirrors.get(&TopicId(update.topic_id));
+            if mirror.and_then(|it| self.link.promotion_of(it)).is_none_or(|id| !incomplete.contains(&id)) {
+                self.update(update, &sync.topics, rng);
+                self.draft.split_if_oversized();
+            }
+        }
+    }
+
+    fn incomplete_promotions(&self, updates: &[&MirrorUpdate]) -> BTreeSet<i64> {
+        let image = self.draft.image();
+        // A link coordinator of release 0.2 promotes `_schemas` in a later request.
+        if !features::has_link_accounts(image) {
+            return BTreeSet::new();
+        }
+        let updates = BTreeMap::from_iter(updates.iter().map(|update| (TopicId(update.topic_id), *update)));
+        let mut unproven = image.mirrors_of(self.link.id);
+        unproven.retain(|(topic, mirror)| {
+            let is_proven =
+                |it: &&MirrorUpdate| it.mirror_epoch == mirror.epoch && are_of_current_leaders(&it.ends, topic);
+            !(mirror.state == LinkState::Sealing
+                && mirror.failures.is_empty()
+                && updates.get(&topic.id).is_some_and(is_proven))
+        });
+        unproven.iter().filter_map(|(_, mirror)| self.link.promotion_of(mirror)).collect()
+    }
+
+    /// The topics that share a promotion with one of the chosen topics, and are not chosen themselves.
+    fn companions(&self, chosen: &Chosen<'_>) -> Vec<(&'a Arc<TopicImage>, &'a Arc<Mirror>)> {
+        let promotions = BTreeSet::from_iter(chosen.iter().filter_map(|(_, mirror)| self.link.promotion_of(mirror)));
+        let chosen = BTreeSet::from_iter(chosen.iter().map(|(topic, _)| topic.id));
+        let mut topics = self.call.context.image.mirrors_of(self.link.id);
+        topics.retain(|(topic, mirror)| {
+            !chosen.contains(&topic.id) && self.link.promotion_of(mirror).is_some_and(|id| promotions.contains(&id))
+        });
+        topics
+    }
+
+    /// Returns the ID for a promotion of the chosen topics. Promotions that overlap become one.
+    pub fn join_promotions(&mut self, chosen: &Chosen<'_>) -> i64 {
+        if !features::has_link_accounts(self.draft.image()) {
+            return 0;
+        }
+        let running = chosen.iter().filter(|(_, mirror)| mirror.state.is_promoting());
+        let promotion = running.map(|(_, mirror)| mirror.promotion).min().unwrap_or_else(|| self.epoch_after(0));
+        for (topic, mirror) in self.companions(chosen) {
+            self.store_mirror(topic.id, Mirror { promotion, ..(**mirror).clone() });
+            self.draft.split_if_oversized();
+        }
+        promotion
+    }
+
+    /// Cancels the promotions of the chosen topics for their other topics, and returns these topics' names.
+    pub fn cancel_promotions(&mut self, chosen: &Chosen<'_>) -> Vec<Str> {
+        let mut names = Vec::new();
+        for (topic, mirror) in self.companions(chosen).into_iter().filter(|(_, it)| it.state.is_promoting()) {
+            let (state, epoch) = (LinkState::Following, self.epoch_after(mirror.epoch));
+            self.store_mirror(topic.id, Mirror { state, epoch, promotion: 0, ..(**mirror).clone() });
+            self.draft.split_if_oversized();
+            names.push(Str::copy_from(&topic.name));
+        }
+        if self.link.state == LinkState::Promoting && chosen.iter().any(|(_, it)| self.link.promotion_of(it).is_some())
+        {
+            self.link.state = LinkState::Following;
+            self.store_link();
+        }
+        names
+    }
+}

@@ -1,0 +1,211 @@
+//! The account of a link. Each source topic in scope is one of these:
+//!
+//! - a mirror topic, whose leaders report its state;
+//! - *released*: promoted or failed over at known offsets, and perhaps deleted here since;
+//! - excluded by the operator, with a note;
+//! - a problem, with a note that says so. This is the default for a topic that is none of the above.
+//!
+//! `describe`, `health`, the metrics and the exit codes all derive from the mirror topics and these notes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raftsman_metadata::{DeletedMirror, Link, LinkState, MetadataImage, NoteKind};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::SourceTopic;
+use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
+use raftsman_types::{Offset, TopicId};
+
+use super::note;
+use super::topics::Selection;
+
+/// The source's topics.
+#[derive(Default)]
+pub struct Survey {
+    pub cluster_id: Str,
+    /// The selected and the mirrored topics that the link can read.
+    pub topics: BTreeMap<Str, SourceTopic>,
+    /// The IDs of the source's topics, or `None` for a mirrored topic that the source says does not exist.
+    pub topic_ids: BTreeMap<Str, Option<TopicId>>,
+    /// Whether some groups are known to have no coordinator.
+    pub has_offline_groups: bool,
+}
+
+/// The high watermarks of each topic's partitions in the source, or why they are unknown.
+pub type SourceEnds = BTreeMap<Str, Result<Vec<Offset>, String>>;
+
+/// What a link needs its source for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SourceUse {
+    Copied,
+    /// Only to report records that arrive after a promotion.
+    Watched,
+    None,
+}
+
+pub fn source_use(image: &MetadataImage, link: &Link) -> SourceUse {
+    let has = |state: fn(LinkState) -> bool| image.mirrors.values().any(|it| it.link_id == link.id && state(it.state));
+    if link.state.copies() || has(|state| state.follows() || state == LinkState::Recopying) {
+        SourceUse::Copied
+    } else if link.state == LinkState::Promoted
+        || (link.state == LinkState::Paused
+            && (has(LinkState::is_writable) || image.deleted_mirrors_of(link.id).next().is_some()))
+    {
+        SourceUse::Watched
+    } else {
+        SourceUse::None
+    }
+}
+
+struct Released {
+    copy: DeletedMirror,
+    is_deleted: bool,
+    is_excluded: bool,
+}
+
+/// What the metadata says about a link's topics.
+pub struct Account<'a> {
+    name: &'a str,
+    link: &'a Link,
+    read_only: BTreeSet<&'a str>,
+    released: BTreeMap<&'a str, Released>,
+}
+
+impl<'a> Account<'a> {
+    pub fn of(image: &'a MetadataImage, name: &'a str, link: &'a Link, selection: &Selection) -> Account<'a> {
+        let mut account = Account { name, link, read_only: BTreeSet::new(), released: BTreeMap::new() };
+        let released =
+            |topic: &str, copy, is_deleted| Released { copy, is_deleted, is_excluded: selection.excludes_topic(topic) };
+        for (topic, copy) in image.deleted_mirrors_of(link.id) {
+            account.released.insert(topic, released(topic, (**copy).clone(), true));
+        }
+        for (topic, mirror) in image.mirrors_of(link.id) {
+            if mirror.state.is_writable() {
+                account.released.insert(&topic.name, released(&topic.name, DeletedMirror::of(mirror), false));
+            } else {
+                account.read_only.insert(&topic.name);
+            }
+        }
+        account
+    }
+
+    /// The topics that are in scope even if the link's pattern no longer matches them, in order.
+    pub fn names(&self) -> Vec<Str> {
+        let released = self.released.iter().filter(|(_, it)| !it.is_excluded).map(|(name, _)| *name);
+        BTreeSet::from_iter(released.chain(self.read_only.iter().copied())).into_iter().map(Str::copy_from).collect()
+    }
+
+    /// A name that was deleted here and created again in the source is a new topic.
+    fn released(&self, source: &SourceTopic) -> Option<&Released> {
+        self.released.get(&*source.name).filter(|it| !it.is_deleted || it.copy.has_source(TopicId(source.topic_id)))
+    }
+
+    /// The source topics that the link has never copied.
+    pub fn unmirrored<'s>(&'s self, survey: &'s Survey) -> impl Iterator<Item = &'s SourceTopic> {
+        survey.topics.values().filter(|it| !self.read_only.contains(&*it.name) && self.released(it).is_none())
+    }
+
+    /// The source topics whose new records the link would not copy.
+    pub fn watched<'s>(&self, survey: &'s Survey) -> Vec<&'s SourceTopic> {
+        let is_watched = |source: &&SourceTopic| {
+            !self.read_only.contains(&*source.name)
+                && (self.released(source).is_some() || self.link.state == LinkState::Promoted)
+        };
+        survey.topics.values().filter(is_watched).collect()
+    }
+
+    /// Adds a note for every topic that the `latest` metadata and the notes do not account for.
+    pub fn complete(&self, latest: &MetadataImage, survey: &Survey, ends: &SourceEnds, notes: &mut Vec<LinkNote>) {
+        notes.retain(|it| it.kind != NoteKind::Setting.name() || !self.released.contains_key(&*it.subject));
+        for unreadable in notes.iter_mut().filter(|it| it.is_problem && !survey.topics.contains_key(&it.subject)) {
+            if is_about_topic(unreadable) && self.released.contains_key(&*unreadable.subject) {
+                // The owner of a promoted topic may revoke the link's permissions.
+                let is_denied = unreadable.kind == NoteKind::Permission.name();
+                *unreadable = self.unchecked(&unreadable.subject, &unreadable.message);
+                unreadable.is_problem &= !is_denied;
+            }
+        }
+        for source in self.watched(survey) {
+            notes.extend(match ends.get(&source.name) {
+                Some(Ok(ends)) => self.growth(source, ends),
+                Some(Err(why)) => Some(self.unchecked(&source.name, why)),
+                None => Some(self.unchecked(&source.name, "the source did not respond")),
+            });
+        }
+        let message = format!(
+            "The topic was deleted here after it became writable. To copy it again, run `raftsman link recopy {} \
+             --topic TOPIC`.",
+            self.name
+        );
+        let deleted = survey.topics.values().filter(|it| self.released(it).is_some_and(|it| it.is_deleted));
+        notes.extend(deleted.map(|it| note(NoteKind::Deleted, &it.name, &message)));
+        let missing = self.missing(latest, survey, notes);
+        notes.extend(missing);
+    }
+
+    fn missing(&self, latest: &MetadataImage, survey: &Survey, notes: &[LinkNote]) -> Vec<LinkNote> {
+        let is_explanation =
+            |it: &&LinkNote| is_about_topic(it) && (it.is_problem || it.kind == NoteKind::Unchecked.name());
+        let explained = BTreeSet::from_iter(notes.iter().filter(is_explanation).map(|it| &*it.subject));
+        let is_copied = |name: &str, id: TopicId| {
+            let mirror = latest.topic_ids.get(name).and_then(|id| latest.mirrors.get(id));
+            mirror.is_some_and(|it| it.link_id == self.link.id)
+                || self.released.get(name).is_some_and(|it| it.copy.has_source(id))
+        };
+        let (kind, message) = match self.link.state {
+            // These topics are watched.
+            LinkState::Promoted => return Vec::new(),
+            state if state.copies() => (NoteKind::Topic, "The mirror topic has not been created yet."),
+            _ => (NoteKind::Waiting, "The topic is not copied, because the link is not following its source."),
+        };
+        let existing = survey.topic_ids.iter().filter_map(|(name, id)| Some((&**name, (*id)?)));
+        let missing = existing.filter(|(name, id)| !is_copied(name, *id) && !explained.contains(name));
+        missing.map(|(name, _)| note(kind, name, message)).collect()
+    }
+
+    fn unchecked(&self, topic: &str, why: &str) -> LinkNote {
+        let message = format!("It is unknown whether the source topic has new records: {why}");
+        LinkNote { is_problem: self.link.state.copies(), ..note(NoteKind::Unchecked, topic, &message) }
+    }
+
+    fn growth(&self, source: &SourceTopic, ends: &[Offset]) -> Option<LinkNote> {
+        let (copied, cause) = match self.released(source) {
+            Some(it) if it.copy.has_source(TopicId(source.topic_id)) => {
+                (&it.copy.ends[..], "The source topic has grown since the link stopped copying it")
+            }
+            Some(_) => (&[][..], "The source topic was created again after the link stopped copying it"),
+            None => (&[][..], "The source topic was created after the link was promoted"),
+        };
+        let grown = ends.iter().enumerate().map(|(index, end)| end - copied.get(index).unwrap_or(&0));
+        let missing = grown.fold(0, |sum: Offset, grown| sum.saturating_add(grown.max(0)));
+        let message = format!(
+            "{cause}. Offsets that are missing here: {missing}. Stop its producers in the source cluster. To accept \
+             the loss, run `raftsman link exclude {} --topic {}`.",
+            self.name, source.name
+        );
+        // A failover of the whole link accepts that records are missing.
+        let is_problem = !matches!(self.link.state, LinkState::FailingOver | LinkState::FailedOver);
+        (missing > 0).then(|| LinkNote { is_problem, ..note(NoteKind::SourceGrew, &source.name, &message) })
+    }
+}
+
+pub fn is_about_topic(note: &LinkNote) -> bool {
+    NoteKind::from_name(&note.kind).is_some_and(NoteKind::is_about_topic)
+}
+
+/// Whether a link in the opposite direction could explain the note.
+pub fn may_be_own_topic(note: &LinkNote) -> bool {
+    matches!(NoteKind::from_name(&note.kind), Some(NoteKind::NameTaken | NoteKind::SourceGrew))
+}
+
+/// Two clusters can follow each other. A source topic that mirrors this cluster's topic has nothing to copy.
+pub fn excuse_own_topics(image: &MetadataImage, source_links: &[DescribedLink], notes: &mut [LinkNote]) {
+    let mirrors = source_links.iter().flat_map(|link| &link.topics);
+    let own = mirrors.filter(|it| {
+        LinkState::from_name(&it.state).is_some_and(|state| state.follows() || state == LinkState::Paused)
+            && image.topic_ids.get(&*it.name) == Some(&TopicId(it.source_topic_id))
+    });
+    let own = BTreeSet::from_iter(own.map(|it| &it.name));
+    for excused in notes.iter_mut().filter(|it| may_be_own_topic(it) && own.contains(&it.subject)) {
+        *excused = note(NoteKind::Excluded, &excused.subject, "The source topic is a mirror of this cluster's topic.");
+    }
+}

@@ -1,0 +1,154 @@
+//! One round in which the link coordinator compares this cluster with the source.
+
+use std::collections::BTreeMap;
+
+use raftsman_metadata::{CopyFailure, LinkState, Mirror, NoteKind};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::{LinkSync, MirrorUpdate, UpdatedFailure};
+use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
+use raftsman_types::TopicId;
+
+use crate::offsets::{CopiedGroups, OffsetCopier};
+use crate::round::Round;
+use crate::rules::account::{Account, Survey, excuse_own_topics, may_be_own_topic};
+use crate::rules::progress::{advanced, are_ready, unchanged};
+use crate::rules::promotion::Promotions;
+use crate::rules::topics::is_aligned;
+use crate::rules::{is_omission, note, reports_of};
+use crate::source::Source;
+
+/// The result of a round in which the source responded.
+pub(crate) struct Synced {
+    pub notes: Vec<LinkNote>,
+    pub following_groups: Vec<Str>,
+    /// What the round should have copied, but could not.
+    pub omitted: Option<&'static str>,
+}
+
+#[derive(Default)]
+pub(crate) struct Synchronizer {
+    /// Dropped after an error, so that the next round reads renewed certificates.
+    source: Option<Source>,
+    pub offsets: OffsetCopier,
+    /// The topic IDs of the previous survey. One source broker with old metadata must not fail a topic.
+    topic_ids: BTreeMap<Str, Option<TopicId>>,
+}
+
+impl Synchronizer {
+    pub fn disconnect(&mut self) {
+        self.source = None;
+        self.topic_ids.clear();
+    }
+
+    /// The order matters for a promotion: the leaders have stopped before the source's partition
+    /// counts and group offsets are read, and the source has not grown afterwards.
+    pub async fn run(&mut self, round: &Round<'_>) -> Result<Synced, String> {
+        let source = Source::of(round.running, self.source.take()).await?;
+        let (mut status, mut notes) = (round.status().await, Vec::new());
+        let account = Account::of(round.image, &round.running.name, round.link, &source.selection);
+        let survey = source.survey(&account.names(), &mut notes).await?;
+        let mut sync = self.changes(round, &account, &survey, &status, &mut notes);
+        if round.link.state.copies() {
+            source.add_access(&round.link.settings, &mut sync, &mut notes).await?;
+        }
+        notes.extend(round.send(sync).await?);
+        let ends = source.high_watermarks(account.watched(&survey)).await;
+        let latest = round.running.host.image();
+        account.complete(&latest, &survey, &ends, &mut notes);
+        if notes.iter().any(may_be_own_topic) {
+            excuse_own_topics(&latest, &source.links().await?, &mut notes);
+        }
+
+        // The offsets of a recreated topic do not belong to the copy.
+        status.topics.retain(|it| {
+            let mirror = round.image.topic_ids.get(&*it.name).and_then(|id| round.image.mirrors.get(id));
+            mirror
+                .zip(survey.topic_ids.get(&it.name).copied().flatten())
+                .is_some_and(|(mirror, id)| mirror.has_source(id))
+        });
+        let groups = self.copy_groups(round, &source, &survey, &status, &mut notes).await?;
+        if round.link.state == LinkState::Promoting || round.has(LinkState::is_promoting) {
+            let promotions = Promotions {
+                image: round.image,
+                link: round.link,
+                survey: &survey,
+                reports: [&status, &round.status().await],
+                has_new_topics: latest.mirrors_of(round.link.id).len() != round.image.mirrors_of(round.link.id).len(),
+                has_offsets: groups.is_complete && !groups.has_lost_group,
+                topics_with_groups_ahead: &groups.topics_with_groups_ahead,
+            };
+            round.send(promotions.decide(&mut notes)).await?;
+        }
+        (self.source, self.topic_ids) = (Some(source), survey.topic_ids);
+        let omitted = notes.iter().any(is_omission).then_some("topics, settings or ACLs");
+        let omitted = omitted.or((!groups.is_complete).then_some("group offsets"));
+        Ok(Synced { notes, following_groups: groups.following, omitted })
+    }
+
+    async fn copy_groups(
+        &mut self,
+        round: &Round<'_>,
+        source: &Source,
+        survey: &Survey,
+        status: &DescribedLink,
+        notes: &mut Vec<LinkNote>,
+    ) -> Result<CopiedGroups, String> {
+        if !round.mirrors.iter().any(|(_, mirror)| mirror.state.follows()) {
+            return Ok(CopiedGroups { is_complete: true, ..CopiedGroups::default() });
+        }
+        let groups = source.groups(round.has(|state| state == LinkState::Sealing), notes).await?;
+        if survey.has_offline_groups {
+            notes.push(note(NoteKind::Unreachable, "__consumer_offsets", "A source partition has no leader."));
+        }
+        let mut copied = self.offsets.copy(round, status, groups, notes).await;
+        copied.is_complete &= notes.iter().all(|it| it.kind != NoteKind::Unreachable.name());
+        Ok(copied)
+    }
+
+    /// How the source's topics differ from the metadata.
+    fn changes(
+        &self,
+        round: &Round<'_>,
+        account: &Account<'_>,
+        survey: &Survey,
+        status: &DescribedLink,
+        notes: &mut Vec<LinkNote>,
+    ) -> LinkSync {
+        let (image, mut sync) = (round.image, LinkSync::default());
+        for (topic, mirror) in &round.mirrors {
+            let (source, id) = (survey.topics.get(&*topic.name), survey.topic_ids.get(&*topic.name));
+            if mirror.state == LinkState::Recopying {
+                let reports = reports_of(status, &topic.name).filter(|reports| are_ready(reports));
+                sync.updates.extend(reports.map(|it| advanced(topic.id, mirror, LinkState::Following, it)));
+                sync.topics.extend(source.cloned());
+                notes.extend(source.is_none().then(|| {
+                    note(NoteKind::Waiting, &topic.name, "The old copy is kept until the source topic can be read.")
+                }));
+            } else if mirror.state.follows() {
+                sync.topics.extend(source.filter(|source| !is_aligned(image, topic, source)).cloned());
+                let confirmed = id.filter(|_| id == self.topic_ids.get(&*topic.name));
+                sync.updates.extend(confirmed.and_then(|id| topic_failure(topic.id, mirror, *id)));
+            }
+        }
+        if round.link.state.copies() {
+            // The controller has the note for a name that is taken.
+            sync.topics.extend(account.unmirrored(survey).cloned());
+        }
+        sync
+    }
+}
+
+/// Sets the failure of a whole topic, or clears it if the source topic is back.
+fn topic_failure(topic_id: TopicId, mirror: &Mirror, source_id: Option<TopicId>) -> Option<MirrorUpdate> {
+    let present = mirror.failures.get(&Mirror::ALL_PARTITIONS).copied();
+    let failure = match source_id {
+        None => Some(CopyFailure::SourceDeleted),
+        Some(id) if !mirror.has_source(id) || (present.is_some() && mirror.source_topic_id == TopicId::ZERO) => {
+            Some(CopyFailure::SourceRecreated)
+        }
+        Some(_) => None,
+    };
+    let failures =
+        vec![UpdatedFailure { partition: Mirror::ALL_PARTITIONS, failure: failure.map_or(0, CopyFailure::code) }];
+    (failure != present).then(|| MirrorUpdate { failures, ..unchanged(topic_id, mirror) })
+}
