@@ -18,7 +18,8 @@ pub enum QuorumCommand {
     /// Make this stopped controller the only voter, after most controllers have lost their metadata.
     ///
     /// Metadata changes that this controller has not received are lost. The former voters can only
-    /// rejoin with empty metadata directories.
+    /// rejoin with empty metadata directories. If this controller's metadata is corrupt, the part that
+    /// is still readable is used, and the corrupt files are kept.
     Reform(ReformArguments),
 }
 
@@ -56,7 +57,7 @@ pub fn run(QuorumCommand::Reform(arguments): &QuorumCommand) -> Result<ExitCode,
     Ok(ExitCode::SUCCESS)
 }
 
-fn report(node_id: i32, ReformPlan { last, removed, other_cluster, at_risk }: &ReformPlan) -> Vec<String> {
+fn report(node_id: i32, ReformPlan { last, removed, other_cluster, at_risk, corruption }: &ReformPlan) -> Vec<String> {
     let removed: Vec<String> = removed.iter().map(ToString::to_string).collect();
     let mut lines = vec![
         format!("Cluster: {}", last.image.cluster_id.as_deref().unwrap_or_default()),
@@ -73,6 +74,9 @@ fn report(node_id: i32, ReformPlan { last, removed, other_cluster, at_risk }: &R
             last.index
         ),
     ];
+    lines.extend(corruption.iter().map(|problem| {
+        format!("  This node's own changes after entry {}, unless it was stopped cleanly: {problem}.", last.index)
+    }));
     if last.acknowledged_index > last.index {
         lines.push(format!("  The quorum is known to have reached entry {}.", last.acknowledged_index));
     }

@@ -53,6 +53,20 @@ pub struct ControllerConfig {
 }
 
 impl ControllerConfig {
+    /// The command that re-forms the quorum from this controller, for messages.
+    pub(crate) fn reform_command(&self) -> String {
+        match &self.settings_file {
+            Some(path) => format!("`raftsman quorum reform '{}'`", path.display()),
+            None => "`raftsman quorum reform` with this node's settings".to_owned(),
+        }
+    }
+
+    /// Whether the settings show that there are other controllers. A single bootstrap server may be this
+    /// one under another name.
+    pub(crate) fn names_other_controllers(&self) -> bool {
+        self.voters.iter().any(|voter| voter.node_id != self.node_id) || self.bootstrap_servers.len() > 1
+    }
+
     /// The host and port under which the other controllers reach this one.
     pub fn own_address(&self) -> (String, u16) {
         match self.voters.iter().find(|voter| voter.node_id == self.node_id) {

@@ -1,4 +1,5 @@
 use std::io;
+use std::path::PathBuf;
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
@@ -6,7 +7,7 @@ use std::time::Duration;
 
 use raftsman_metadata::BrokerState;
 use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
-use raftsman_net::runtime::{block_on, boxed, current_thread};
+use raftsman_net::runtime::{BoxFuture, block_on, boxed, current_thread};
 use raftsman_net::{ControllerLimiter, NetworkMetrics};
 use tokio::runtime::{Handle, Runtime};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -17,7 +18,7 @@ use crate::config::{ControllerConfig, KafkaClients};
 use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
-use crate::raft::{OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage};
+use crate::raft::{OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage, salvage, set_aside};
 use crate::service::{ControllerService, Driver, Input, LoadSurvey, RunningNotice, know_members, survey_while_leading};
 
 /// The most requests that may wait for the driver. The same number may wait for the actor.
@@ -40,6 +41,9 @@ pub enum StartError {
     /// The metadata directory cannot be used. The text says what to do.
     #[error("{0}")]
     Storage(String),
+    /// The metadata directory is corrupt. The text has no remedy.
+    #[error("{0}")]
+    Corrupt(String),
     #[error("the controller's listener cannot be used: {0}")]
     Listener(io::Error),
     #[error("the controller cannot start its threads: {0}")]
@@ -50,7 +54,10 @@ pub enum StartError {
 
 impl From<OpenError> for StartError {
     fn from(error: OpenError) -> StartError {
-        StartError::Storage(error.to_string())
+        match error {
+            OpenError::Corrupt { .. } => StartError::Corrupt(error.to_string()),
+            error => StartError::Storage(error.to_string()),
+        }
     }
 }
 
@@ -87,6 +94,15 @@ impl Controller {
         Ok(StoppedController(Storage::open(&config.metadata_dir, config.node_id, config.directory_id, cluster_id)?))
     }
 
+    /// Replaces a corrupt metadata directory with what can still be read from it. The quorum has to be
+    /// re-formed afterwards. Returns where the corrupt files are kept.
+    ///
+    /// # Errors
+    /// Nothing can be read, or the directory cannot be written.
+    pub fn salvage(config: &ControllerConfig) -> BoxFuture<'_, io::Result<PathBuf>> {
+        Box::pin(salvage(&config.metadata_dir))
+    }
+
     /// Opens the metadata directory and starts the controller on two threads: one for Raft and all
     /// connections to other nodes, one for decisions. Returns before the controller belongs to a
     /// cluster: see [`ControllerHandle::watch_health`]. Without `clients` the listener only speaks
@@ -102,7 +118,7 @@ impl Controller {
         clients: Option<KafkaClients>,
     ) -> Result<ControllerHandle, StartError> {
         check(&config)?;
-        let StoppedController(storage) = Controller::open(&config)?;
+        let StoppedController(storage) = open_or_rebuild(&config)?;
         let (health, health_receiver) = watch::channel(ControllerHealth::starting(config.node_id));
         let (inputs, input_receiver) = mpsc::channel(INPUT_LIMIT);
         let (active, active_receiver) = watch::channel(false);
@@ -150,6 +166,32 @@ impl Controller {
             quorum: weak_quorum,
         })
     }
+}
+
+/// With other controllers, a corrupt metadata directory is set aside. The controller then joins as a new
+/// member, as after the loss of its disk, so that it never votes without what it has acknowledged.
+fn open_or_rebuild(config: &ControllerConfig) -> Result<StoppedController, StartError> {
+    let problem = match Controller::open(config) {
+        Err(StartError::Corrupt(problem)) => problem,
+        opened => return opened,
+    };
+    let path = config.metadata_dir.display();
+    if !config.names_other_controllers() {
+        return Err(StartError::Storage(format!(
+            "{problem}. If this is the only controller, run {}, and start the node again: that recovers the metadata \
+             that is still readable, and suspends deletion until you confirm. If other controllers have the metadata, \
+             move {path} away instead",
+            config.reform_command()
+        )));
+    }
+    let kept = set_aside(&config.metadata_dir)
+        .map_err(|error| StartError::Storage(format!("{problem}, and it cannot be set aside: {error}")))?;
+    tracing::error!(
+        "{problem}. This controller rejoins as a new member and copies the metadata from the others. The corrupt \
+         files are in {}; remove them once it votes again",
+        kept.display()
+    );
+    Controller::open(config)
 }
 
 fn check(config: &ControllerConfig) -> Result<(), StartError> {
@@ -270,6 +312,7 @@ impl RaftThread {
             health.is_active = false;
             health.failure = failure;
         });
+        quorum.snapshot_if_alone().await;
         quorum.stop().await;
     }
 }

@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 
 use raftsman_config::ServerConfig;
-use raftsman_controller::{Controller, ControllerConfig, LastState, METADATA_FOLDERS, RunningController};
+use raftsman_controller::{Controller, ControllerConfig, LastState, METADATA_FOLDERS, RunningController, StartError};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_types::BrokerId;
@@ -25,6 +25,8 @@ pub struct ReformPlan {
     /// Running controllers of another cluster, at the addresses of this one's.
     pub other_cluster: Vec<RunningController>,
     pub at_risk: PartitionsAtRisk,
+    /// What is corrupt in the metadata directory. `last` is then the part that can still be read.
+    pub corruption: Option<String>,
 }
 
 /// The partitions whose in-sync replicas are all on the removed nodes, by name.
@@ -83,9 +85,26 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
     let security = NodeSecurity::load(config).map_err(text)?;
     let controller = controller_config(config, &security, &directories).map_err(text)?;
     let runtime = current_thread().build().map_err(text)?;
-    let read =
-        |it: &ControllerConfig| block_on(&runtime, Controller::open(it).map_err(text)?.last_state()).map_err(in_folder);
-    let last = if dry_run { with_copy(&controller, read).map_err(in_folder)? } else { read(&controller) }?;
+    let mut corruption = None;
+    let mut read = |it: &ControllerConfig, is_copy: bool| {
+        let opened = match Controller::open(it) {
+            Err(StartError::Corrupt(problem)) => {
+                corruption.get_or_insert(problem);
+                if !is_copy {
+                    return Ok(None);
+                }
+                block_on(&runtime, Controller::salvage(it)).map_err(in_folder)?;
+                Controller::open(it)
+            }
+            opened => opened,
+        };
+        block_on(&runtime, opened.map_err(text)?.last_state()).map_err(in_folder)
+    };
+    // A corrupt directory is changed only after all checks have passed.
+    let last = match if dry_run { None } else { read(&controller, false)? } {
+        None => with_copy(&controller, |copy| read(copy, true)).map_err(in_folder)??,
+        last => last,
+    };
     let last = last.ok_or_else(no_metadata)?;
     let cluster_id = last.image.cluster_id.clone().ok_or_else(no_metadata)?;
     let running = block_on(&runtime, last.running_controllers(&controller));
@@ -104,11 +123,14 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
             let reason = "the quorum was re-formed from one controller, which may have missed metadata changes";
             raftsman_broker::suspend_deletion(&config.log_dirs, &cluster_id, reason)?;
         }
+        if corruption.is_some() {
+            block_on(&runtime, Controller::salvage(&controller)).map_err(in_folder)?;
+        }
         block_on(&runtime, Controller::open(&controller).map_err(text)?.reform_quorum(&controller))
             .map_err(in_folder)?;
     }
     let removed = last.voters.iter().map(|voter| voter.node_id).filter(|id| id.0 != node_id).collect();
-    Ok(ReformPlan { at_risk: PartitionsAtRisk::of(&last.image, &removed), last, removed, other_cluster })
+    Ok(ReformPlan { at_risk: PartitionsAtRisk::of(&last.image, &removed), last, removed, other_cluster, corruption })
 }
 
 /// Calls `read` for a temporary copy of the metadata directory, because opening a store rewrites it.

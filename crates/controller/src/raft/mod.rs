@@ -24,6 +24,7 @@ pub(crate) use service::RaftService;
 pub use storage::METADATA_FOLDERS;
 pub(crate) use storage::feed::{FeedRead, MetadataFeed};
 pub(crate) use storage::identity::Binding;
+pub(crate) use storage::salvage::{salvage, set_aside};
 pub(crate) use storage::snapshot_file::parts as snapshot_parts;
 pub use storage::stopped::{LastState, StoppedController};
 pub(crate) use storage::{OpenError, Storage};

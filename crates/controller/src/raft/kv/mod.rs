@@ -1,6 +1,8 @@
 //! Stores the Raft log and vote behind a trait. Only `sled_store` uses sled.
 
 mod checksum;
+mod corruption;
+mod flush_marker;
 mod group_commit;
 #[cfg(test)]
 mod memory_store;
@@ -11,6 +13,7 @@ use std::io;
 use std::ops::ControlFlow;
 
 pub(super) use checksum::crc32c;
+pub(super) use corruption::{corruption, is_corruption, unless_corrupt};
 pub(super) use group_commit::GroupCommit;
 #[cfg(test)]
 pub(super) use memory_store::MemoryStore;

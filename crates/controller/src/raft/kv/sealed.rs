@@ -4,6 +4,7 @@
 use std::io;
 
 use super::checksum::crc32c;
+use super::corruption::corruption;
 
 /// The largest value in the store. sled writes tree pages of more than 128 KiB to files that it
 /// never flushes. A page holds up to 20 values: 16, one more before it is split, and three of a
@@ -14,7 +15,7 @@ const CHUNK_HEADER_BYTES: usize = 4 + 8 + 8 + 2 + 2;
 const MAX_CHUNK_BYTES: usize = MAX_VALUE_BYTES - CHUNK_HEADER_BYTES;
 
 fn corrupt(what: impl std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("the metadata store is corrupt: {what}"))
+    corruption("store", what)
 }
 
 /// Adds a checksum to a small value.

@@ -7,6 +7,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 use rustix::fs::FlockOperation;
 
+use super::corruption::corruption;
+use super::flush_marker::{self, FlushMarker};
 use super::{MAX_VALUE_BYTES, MetaStore, Visit, Write};
 
 /// The size of sled's page cache. The log is short, because it is purged after each snapshot, and
@@ -26,6 +28,9 @@ pub(in crate::raft) struct SledStore {
     directory: File,
     path: PathBuf,
     directory_changed: Mutex<Option<SystemTime>>,
+    /// The number of batches ever written. Each batch stores it.
+    writes: Mutex<u64>,
+    flushed: Mutex<FlushMarker>,
 }
 
 impl SledStore {
@@ -33,15 +38,33 @@ impl SledStore {
     ///
     /// # Errors
     /// Errors of sled or the file system, for example if another process has the store open.
+    /// Corruption if the store lacks writes that it had flushed.
     pub fn open(path: &Path) -> io::Result<SledStore> {
+        let store = SledStore::open_incomplete(path)?;
+        let writes = *store.writes.lock().unwrap_or_else(PoisonError::into_inner);
+        let flushed = store.flushed.lock().unwrap_or_else(PoisonError::into_inner).writes();
+        if writes < flushed {
+            return Err(corruption(
+                "store",
+                format_args!("it has lost the last {} of {flushed} writes", flushed - writes),
+            ));
+        }
+        Ok(store)
+    }
+
+    /// Like [`SledStore::open`], but accepts a store that has lost writes.
+    pub fn open_incomplete(path: &Path) -> io::Result<SledStore> {
         let created = !path.exists();
         fs::create_dir_all(path)?;
         if created && let Some(parent) = path.parent() {
             File::open(parent)?.sync_all()?;
         }
         let db = open_waiting_for_lock(path)?;
+        let writes = db.get(flush_marker::NAME).map_err(of_sled)?.and_then(|sealed| flush_marker::decode(&sealed));
         let store = SledStore {
             db,
+            writes: Mutex::new(writes.unwrap_or(0)),
+            flushed: Mutex::new(FlushMarker::open(path)?),
             data: File::options().read(true).write(true).open(path.join("db"))?,
             directory: File::open(path)?,
             path: path.to_owned(),
@@ -78,7 +101,11 @@ impl SledStore {
                 Write::Remove(key) => changes.remove(key),
             }
         }
-        Ok(self.db.apply_batch(changes)?)
+        let mut writes = self.writes.lock().unwrap_or_else(PoisonError::into_inner);
+        changes.insert(flush_marker::NAME, flush_marker::encode(*writes + 1));
+        self.db.apply_batch(changes).map_err(of_sled)?;
+        *writes += 1;
+        Ok(())
     }
 
     fn sync_directory_if_changed(&self) -> io::Result<()> {
@@ -156,21 +183,29 @@ fn open_guarded(path: &Path) -> io::Result<sled::Db> {
     let opened = raftsman_net::panics::contain("opening the metadata store", || {
         sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).open()
     });
-    match opened {
-        // Keeps the error's kind: a full disk is not damage.
-        Ok(opened) => Ok(opened?),
-        Err(_) => Err(io::Error::other("sled found it corrupt and panicked")),
+    opened.map_err(|_| corruption("store", "sled cannot read it"))?.map_err(of_sled)
+}
+
+/// Keeps the errors of the file system as they are: a full disk is not corruption.
+fn of_sled(error: sled::Error) -> io::Error {
+    match error {
+        sled::Error::Io(error)
+            if !matches!(error.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::InvalidData) =>
+        {
+            error
+        }
+        error => corruption("store", error),
     }
 }
 
 impl MetaStore for SledStore {
     fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>> {
-        Ok(self.db.get(key)?.map(|value| value.to_vec()))
+        Ok(self.db.get(key).map_err(of_sled)?.map(|value| value.to_vec()))
     }
 
     fn scan(&self, from: &[u8], to: &[u8], visit: Visit<'_>) -> io::Result<()> {
         for entry in self.db.range(from..to) {
-            let (key, value) = entry?;
+            let (key, value) = entry.map_err(of_sled)?;
             if let ControlFlow::Break(()) = visit(&key, &value) {
                 break;
             }
@@ -179,7 +214,7 @@ impl MetaStore for SledStore {
     }
 
     fn last(&self, from: &[u8], to: &[u8]) -> io::Result<Option<(Vec<u8>, Vec<u8>)>> {
-        let last = self.db.range(from..to).next_back().transpose()?;
+        let last = self.db.range(from..to).next_back().transpose().map_err(of_sled)?;
         Ok(last.map(|(key, value)| (key.to_vec(), value.to_vec())))
     }
 
@@ -193,8 +228,10 @@ impl MetaStore for SledStore {
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.db.flush()?;
+        let writes = *self.writes.lock().unwrap_or_else(PoisonError::into_inner);
+        self.db.flush().map_err(of_sled)?;
         self.data.sync_data()?;
-        self.sync_directory_if_changed()
+        self.sync_directory_if_changed()?;
+        self.flushed.lock().unwrap_or_else(PoisonError::into_inner).advance(writes)
     }
 }

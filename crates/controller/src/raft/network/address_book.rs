@@ -19,7 +19,7 @@ pub(in crate::raft) struct AddressBook {
     own: QuorumNode,
     metadata_dir: PathBuf,
     earlier_life: Option<String>,
-    settings_file: Option<PathBuf>,
+    reform_command: String,
     /// How often each member was not found at its most likely address.
     misses: RwLock<BTreeMap<BrokerId, usize>>,
     /// Members that have moved: their entry in the membership, and the one that they report now.
@@ -40,7 +40,7 @@ impl AddressBook {
             own,
             metadata_dir: config.metadata_dir.clone(),
             earlier_life: config.earlier_life.clone(),
-            settings_file: config.settings_file.clone(),
+            reform_command: config.reform_command(),
             misses: RwLock::default(),
             moves: RwLock::default(),
         }
@@ -56,11 +56,8 @@ impl AddressBook {
     }
 
     /// The command that re-forms the quorum from this controller, for messages.
-    pub fn reform_command(&self) -> String {
-        match &self.settings_file {
-            Some(path) => format!("`raftsman quorum reform '{}'`", path.display()),
-            None => "`raftsman quorum reform` with this node's settings".to_owned(),
-        }
+    pub fn reform_command(&self) -> &str {
+        &self.reform_command
     }
 
     /// Evidence that this node was in a cluster before, if there is any.
@@ -156,7 +153,6 @@ mod tests {
             own,
             metadata_dir: PathBuf::new(),
             earlier_life: None,
-            settings_file: None,
             misses: RwLock::default(),
             moves: RwLock::default(),
         }

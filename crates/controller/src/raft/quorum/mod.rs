@@ -55,6 +55,9 @@ const STORE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long Raft may take to stop. It may be waiting for a disk.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The remedy for a store that fails while the controller runs.
+const RESTART: &str = "Check the disk, and start the node again";
+
 /// This controller's part of the quorum: Raft and everything that it needs.
 pub(crate) struct Quorum {
     pub(super) raft: Raft,
@@ -292,7 +295,7 @@ impl Quorum {
                 match stopped {
                     None => {}
                     Some(Fatal::Stopped) => return,
-                    Some(fatal) => quorum.fail(format!("the metadata quorum stopped on this node: {fatal}")),
+                    Some(fatal) => quorum.fail(format!("the metadata quorum stopped on this node: {fatal}. {RESTART}")),
                 }
             }
         }));
@@ -420,6 +423,20 @@ impl Quorum {
                 && let Err(error) = self.raft.trigger().snapshot().await
             {
                 tracing::warn!(%error, "cannot make a snapshot of the metadata");
+            }
+        }
+    }
+
+    /// The only voter makes a snapshot before it stops. If its store turns out to be corrupt, no other
+    /// controller has the metadata.
+    pub async fn snapshot_if_alone(&self) {
+        let mut metrics = self.metrics();
+        let now = metrics.borrow().clone();
+        let is_alone = now.membership_config.membership().voter_ids().eq([now.id]);
+        if is_alone && now.snapshot < now.last_applied && self.raft.trigger().snapshot().await.is_ok() {
+            let written = metrics.wait_for(|later| later.snapshot >= now.last_applied);
+            if tokio::time::timeout(STOP_TIMEOUT, written).await.is_err() {
+                tracing::info!("stopping before the last snapshot of the metadata is written");
             }
         }
     }

@@ -15,10 +15,10 @@ use raftsman_types::WallTime;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 
-use super::Quorum;
 use super::description::Description;
 use super::history::{LogReport, contradict};
 use super::participation::{Conflict, Own, Participation};
+use super::{Quorum, RESTART};
 use crate::raft::membership::voter_sets::awaits_promotion;
 use crate::raft::types::pace::real;
 use crate::raft::types::{LogId, QuorumNode, RaftId, Vote, format_address, vote_after};
@@ -187,7 +187,7 @@ impl Quorum {
     /// Asks the other controllers, and updates this one's participation. Returns their descriptions.
     pub(in crate::raft) async fn verify(&self) -> Vec<Description> {
         self.try_verify().await.unwrap_or_else(|error| {
-            self.fail(format!("the metadata store cannot be read: {error}"));
+            self.fail(format!("the metadata store cannot be read: {error}. {RESTART}"));
             Vec::new()
         })
     }
@@ -317,8 +317,9 @@ impl Quorum {
             self.acknowledgements.changed().await;
             sleep(SAVE_INTERVAL).await;
             if let Err(error) = self.save_acknowledgements().await {
-                return self
-                    .fail(format!("the metadata quorum stopped on this node: its store cannot be written: {error}"));
+                return self.fail(format!(
+                    "the metadata quorum stopped on this node: its store cannot be written: {error}. {RESTART}"
+                ));
             }
         }
     }

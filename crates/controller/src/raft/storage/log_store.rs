@@ -10,7 +10,7 @@ use prost::Message;
 use raftsman_rpc::raft as pb;
 
 use super::snapshot_file::SnapshotProgress;
-use crate::raft::kv::{GroupCommit, MetaStore, Write, crc32c, seal, seal_chunks, unseal, unseal_chunk};
+use crate::raft::kv::{GroupCommit, MetaStore, Write, corruption, crc32c, seal, seal_chunks, unseal, unseal_chunk};
 use crate::raft::types::convert::{entry_from_pb, entry_to_pb, log_id_from_pb, log_id_to_pb, vote_from_pb, vote_to_pb};
 use crate::raft::types::{Entry, LogId, StorageError, StorageIOError, TypeConfig, Vote};
 
@@ -49,7 +49,7 @@ fn log_key_after(index: u64) -> Vec<u8> {
 }
 
 fn damaged(what: impl std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("the metadata log is corrupt: {what}"))
+    corruption("log", what)
 }
 
 fn parse_log_key(key: &[u8]) -> io::Result<(u64, u16)> {
@@ -136,6 +136,25 @@ pub(in crate::raft) fn read_entries(
         (Some(error), _) => Err(error),
         (None, Some(unfinished)) => Err(damaged(format_args!("entry {} misses parts", unfinished.index))),
         (None, None) => Ok(entries),
+    }
+}
+
+/// Reads and checks every value, so that corruption is found at startup and not during an election.
+pub(super) fn check_values(store: &dyn MetaStore) -> io::Result<()> {
+    let mut checked = Ok(());
+    store.scan(b"m", b"n", &mut |key, value| {
+        checked = unseal(key, value).map(|_| ());
+        if checked.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    checked?;
+    let mut next = None;
+    loop {
+        let entries = read_entries(store, next.unwrap_or(0), u64::MAX, MAX_READ_BYTES)?;
+        let Some((first, last)) = entries.first().zip(entries.last()) else { return Ok(()) };
+        if let Some(missing) = next.filter(|next| *next != first.log_id.index) {
+            return Err(damaged(format_args!("entry {missing} is missing")));
+        }
+        next = Some(last.log_id.index + 1);
     }
 }
 

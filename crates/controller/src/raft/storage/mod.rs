@@ -3,14 +3,18 @@
 //! `log_store` keeps Raft's log and vote in the store, and `identity` the member's id and cluster.
 //! `acknowledgements` remembers how far the members' logs have reached. `state_machine` replays
 //! entries into the image, writes it to a `snapshot_file`, and passes it to the `feed`.
+//! `salvage` handles a corrupt directory.
 
 pub(super) mod acknowledgements;
+#[cfg(test)]
+mod corruption_tests;
 pub(super) mod feed;
 pub(super) mod identity;
 pub(super) mod log_store;
 mod permissions;
 #[cfg(test)]
 mod power_cut_tests;
+pub(super) mod salvage;
 mod shortage;
 pub(super) mod snapshot_file;
 mod state_machine;
@@ -25,11 +29,11 @@ use std::sync::Arc;
 
 use raftsman_types::{BrokerId, DirectoryId};
 
-use crate::raft::kv::{GroupCommit, MetaStore};
+use crate::raft::kv::{GroupCommit, MetaStore, corruption, is_corruption};
 use acknowledgements::Acknowledgements;
 use feed::MetadataFeed;
 use identity::{Identity, IdentityError};
-use log_store::LogStore;
+use log_store::{LogStore, check_values};
 use permissions::restrict_to_owner;
 use shortage::shortage;
 use snapshot_file::SnapshotDirectory;
@@ -46,6 +50,9 @@ const SNAPSHOTS: &str = "snapshots";
 pub(crate) enum OpenError {
     #[error("{reason}\n{}", what_to_do(path))]
     Unusable { path: std::path::PathBuf, reason: io::Error },
+    /// The remedy depends on whether there are other controllers.
+    #[error("{}: {reason}", path.display())]
+    Corrupt { path: std::path::PathBuf, reason: io::Error },
     /// The process lacks a resource or a permission. That does not mean that the directory is corrupt.
     #[error(
         "{reason}\nThe metadata log in {path} cannot be opened for lack of {lacks}. Its contents are intact: \
@@ -79,6 +86,7 @@ impl OpenError {
         };
         match lack {
             Some((lacks, remedy)) => OpenError::Lacks { path, reason, lacks, remedy },
+            None if is_corruption(&reason) => OpenError::Corrupt { path, reason },
             None => OpenError::Unusable { path, reason },
         }
     }
@@ -123,6 +131,7 @@ impl Storage {
         // sled creates its files with the usual mode, so the directory has to be closed first.
         restrict_to_owner(path);
         let store: Arc<dyn MetaStore> = Arc::new(open_store(&path.join(STORE)).map_err(unusable)?);
+        check_values(&*store).map_err(unusable)?;
         let commit = Arc::new(GroupCommit::start(store.clone()).map_err(unusable)?);
         let identity =
             Identity::open(store.clone(), commit.clone(), node_id, directory_id, cluster_id).map_err(|reason| {
@@ -137,8 +146,6 @@ impl Storage {
         let state_machine = StateMachine::open(snapshots, feed.clone()).map_err(unusable)?;
         let acknowledgements = Acknowledgements::open(store.clone(), commit.clone()).map_err(unusable)?;
         let log = LogStore::new(store, commit).with_snapshots(progress);
-        // Reads the newest entry, so that damage is found now and not during the first election.
-        log.is_pristine().map_err(unusable)?;
         check_no_gap(log.purged_index().map_err(unusable)?, state_machine.applied_index()).map_err(unusable)?;
         restrict_to_owner(path);
         Ok(Storage { identity, log, acknowledgements, state_machine, feed })
@@ -154,5 +161,5 @@ fn check_no_gap(purged: Option<u64>, in_snapshot: Option<u64>) -> io::Result<()>
     }
     let name = |index: Option<u64>| index.map_or_else(|| "nothing".to_owned(), |index| format!("entry {index}"));
     let what = format!("the log is purged up to {}, its snapshot ends with {}", name(purged), name(in_snapshot));
-    Err(io::Error::new(io::ErrorKind::InvalidData, what))
+    Err(corruption("directory", what))
 }

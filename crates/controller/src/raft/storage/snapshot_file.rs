@@ -4,6 +4,8 @@
 //! (`controller.v1.SnapshotPart`), each after its length; and the CRC-32C of everything before.
 //! Lengths and CRC have four bytes, big-endian. The same bytes are sent to controllers that are too
 //! far behind.
+//!
+//! Each snapshot is stored twice, because the log no longer has its entries.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -18,17 +20,18 @@ use raftsman_rpc::controller::SnapshotPart;
 use raftsman_rpc::{metadata, raft as pb};
 use tokio::sync::watch;
 
-use crate::raft::kv::crc32c;
+use crate::raft::kv::{corruption, crc32c};
 use crate::raft::types::SnapshotMeta;
 use crate::raft::types::convert::{snapshot_meta_from_pb, snapshot_meta_to_pb};
 
 const MAGIC: &[u8; 8] = b"RAFTSNP1";
 const SUFFIX: &str = "snapshot";
+const COPY_SUFFIX: &str = "snapshot-copy";
 /// The approximate size of the records in one part.
 const PART_BYTES: usize = 192 << 10;
 
 fn damaged(what: impl std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("the metadata snapshot is corrupt: {what}"))
+    corruption("snapshot", what)
 }
 
 /// The parts of an image's snapshot. There is at least one, and the last one is marked.
@@ -80,14 +83,19 @@ fn pull<M: Message + Default>(bytes: &mut Bytes) -> io::Result<M> {
     M::decode(bytes.split_to(length)).map_err(damaged)
 }
 
-/// Checks the checksum and returns the head and the parts.
-fn open(bytes: &[u8]) -> io::Result<(pb::SnapshotMeta, Bytes)> {
+/// Checks the checksum and returns the bytes that it covers, without the magic bytes.
+fn checked_body(bytes: &[u8]) -> io::Result<&[u8]> {
     let body = bytes.strip_prefix(MAGIC).ok_or_else(|| damaged("its header is invalid"))?;
     let (body, crc) = body.split_last_chunk::<4>().ok_or_else(|| damaged("it ends early"))?;
     if u32::from_be_bytes(*crc) != crc32c(&[MAGIC, body]) {
         return Err(damaged("its checksum is wrong"));
     }
-    let mut rest = Bytes::copy_from_slice(body);
+    Ok(body)
+}
+
+/// Returns the head and the parts.
+fn open(bytes: &[u8]) -> io::Result<(pb::SnapshotMeta, Bytes)> {
+    let mut rest = Bytes::copy_from_slice(checked_body(bytes)?);
     let head = pull(&mut rest)?;
     Ok((head, rest))
 }
@@ -183,8 +191,21 @@ impl SnapshotDirectory {
         self.progress.0.send_modify(|progress| *progress = Err(why));
     }
 
+    /// The newest snapshot. If it is missing or corrupt, its copy replaces it.
     pub fn read_current(&self) -> io::Result<Option<Vec<u8>>> {
-        self.files()?.pop().map(fs::read).transpose()
+        let Some(newest) = self.files()?.pop() else { return Ok(None) };
+        let (original, copy) = (newest.with_extension(SUFFIX), newest.with_extension(COPY_SUFFIX));
+        let bytes = read_if_there(&original)?;
+        if newest != copy || bytes.as_ref().is_some_and(|bytes| checked_body(bytes).is_ok()) {
+            return Ok(bytes);
+        }
+        let copied = read_if_there(&copy)?;
+        let Some(intact) = copied.as_ref().filter(|bytes| checked_body(bytes).is_ok()) else {
+            return Ok(bytes.or(copied));
+        };
+        tracing::warn!(file = %original.display(), "replacing a missing or corrupt metadata snapshot with its copy");
+        write_renamed(&original, intact)?;
+        Ok(copied)
     }
 
     /// Makes these bytes the current snapshot. When this returns, they are on the disk and older
@@ -192,13 +213,10 @@ impl SnapshotDirectory {
     pub fn write(&self, meta: &SnapshotMeta, bytes: &[u8]) -> io::Result<()> {
         let index = meta.last_log_id.map(|log_id| log_id.index);
         let target = self.path.join(format!("{:020}.{SUFFIX}", index.unwrap_or(0)));
-        let temporary = target.with_extension("tmp");
-        if let Err(error) = write_and_sync(&temporary, bytes) {
-            // What cannot be removed now will be removed at the next start.
-            let _ = fs::remove_file(&temporary);
-            return Err(error);
+        write_renamed(&target, bytes)?;
+        if let Err(error) = write_renamed(&target.with_extension(COPY_SUFFIX), bytes) {
+            tracing::warn!(file = %target.display(), "the metadata snapshot has no copy: {error}");
         }
-        fs::rename(&temporary, &target)?;
         self.sync()?;
         self.progress.advance(index);
         for older in self.files()?.into_iter().filter(|file| *file < target) {
@@ -207,12 +225,12 @@ impl SnapshotDirectory {
         Ok(())
     }
 
-    /// The snapshots by index, the newest last.
+    /// The snapshots by index, the newest last. A copy follows its original.
     fn files(&self) -> io::Result<Vec<PathBuf>> {
         let mut files = Vec::new();
         for entry in fs::read_dir(&self.path)? {
             let file = entry?.path();
-            if file.extension().is_some_and(|e| e == SUFFIX) {
+            if file.extension().is_some_and(|e| e == SUFFIX || e == COPY_SUFFIX) {
                 files.push(file);
             }
         }
@@ -223,6 +241,23 @@ impl SnapshotDirectory {
     fn sync(&self) -> io::Result<()> {
         File::open(&self.path)?.sync_all()
     }
+}
+
+fn read_if_there(path: &Path) -> io::Result<Option<Vec<u8>>> {
+    match fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        read => read.map(Some),
+    }
+}
+
+fn write_renamed(target: &Path, bytes: &[u8]) -> io::Result<()> {
+    let temporary = target.with_extension("tmp");
+    if let Err(error) = write_and_sync(&temporary, bytes) {
+        // What cannot be removed now will be removed at the next start.
+        let _ = fs::remove_file(&temporary);
+        return Err(error);
+    }
+    fs::rename(&temporary, target)
 }
 
 fn write_and_sync(path: &Path, bytes: &[u8]) -> io::Result<()> {
@@ -279,6 +314,20 @@ mod tests {
         fs::write(path.join("00000000000000000099.tmp"), b"torn").unwrap();
         let reopened = SnapshotDirectory::open(path.clone()).unwrap();
         assert_eq!(reopened.read_current().unwrap().as_deref(), Some(&b"second"[..]));
-        assert_eq!(fs::read_dir(path).unwrap().count(), 1);
+        assert_eq!(fs::read_dir(path).unwrap().count(), 2, "the snapshot and its copy");
+    }
+
+    #[test]
+    fn the_copy_replaces_a_missing_or_corrupt_snapshot() {
+        let home = tempfile::tempdir().unwrap();
+        let directory = SnapshotDirectory::open(home.path().to_owned()).unwrap();
+        let bytes = encode(&SnapshotMeta::default(), &MetadataImage::default());
+        directory.write(&SnapshotMeta::default(), &bytes).unwrap();
+        let original = home.path().join("00000000000000000000.snapshot");
+        for corrupt in [|path: &Path| fs::remove_file(path), |path: &Path| fs::write(path, b"corrupt")] {
+            corrupt(&original).unwrap();
+            assert_eq!(directory.read_current().unwrap().as_ref(), Some(&bytes));
+            assert_eq!(fs::read(&original).unwrap(), bytes);
+        }
     }
 }

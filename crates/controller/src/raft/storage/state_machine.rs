@@ -49,6 +49,11 @@ impl StateMachine {
         Ok(StateMachine { state, snapshots, feed })
     }
 
+    /// Writes a snapshot to another directory.
+    pub(super) fn write_snapshot_to(&self, directory: &SnapshotDirectory) -> io::Result<()> {
+        write_snapshot(self.state.clone(), directory).map(|_| ())
+    }
+
     pub(super) fn applied_index(&self) -> Option<u64> {
         self.state.last_applied.map(|log_id| log_id.index)
     }

@@ -95,7 +95,10 @@ impl StoppedController {
     /// # Errors
     /// The store cannot be read or written.
     pub(in crate::raft) async fn reform(mut self, own: QuorumNode, now_ms: u64) -> io::Result<()> {
-        let Storage { identity, log, state_machine, .. } = &mut self.0;
+        let Storage { identity, log, state_machine, feed, .. } = &mut self.0;
+        // A salvaged directory has a new store.
+        let binding = feed.image().cluster_id.map(|cluster_id| Binding { cluster_id, promised_to: None });
+        identity.rebind(|stored| binding.filter(|_| stored.is_none())).await?;
         let (in_snapshot, _) = state_machine.applied_state().await.map_err(io::Error::other)?;
         let in_log = log.last_log_id()?;
         let last = in_log.max(in_snapshot).ok_or_else(|| io::Error::other("the metadata log is empty"))?;

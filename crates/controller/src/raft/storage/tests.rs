@@ -173,7 +173,7 @@ async fn the_log_is_kept_until_the_snapshot_that_replaces_it_is_on_the_disk() {
 }
 
 #[tokio::test]
-async fn a_log_without_the_snapshot_it_was_purged_for_says_what_to_do() {
+async fn a_log_without_the_snapshot_it_was_purged_for_is_corrupt() {
     let home = tempfile::tempdir().unwrap();
     {
         let mut storage = open(&home);
@@ -182,8 +182,11 @@ async fn a_log_without_the_snapshot_it_was_purged_for_says_what_to_do() {
         storage.log.purge(log_id(1, 0)).await.unwrap();
     }
     std::fs::remove_dir_all(home.path().join("snapshots")).unwrap();
-    let error = Storage::open(home.path(), NODE, DIRECTORY, None).err().unwrap().to_string();
-    assert!(error.contains("purged up to entry 0") && error.contains("rejoins as a new member"), "{error}");
+    let error = Storage::open(home.path(), NODE, DIRECTORY, None).err().unwrap();
+    assert!(
+        matches!(error, OpenError::Corrupt { .. }) && error.to_string().contains("purged up to entry 0"),
+        "{error}"
+    );
 }
 
 /// openraft would take an error for the end of Raft on this node.
@@ -299,7 +302,7 @@ fn a_store_that_is_damaged_or_not_ours_says_what_to_do() {
 
     std::fs::write(home.path().join("store/conf"), b"no configuration of sled's").unwrap();
     let damaged = Storage::open(home.path(), NODE, DIRECTORY, None).err().unwrap();
-    assert!(damaged.to_string().contains("rejoins as a new member"), "{damaged}");
+    assert!(matches!(damaged, OpenError::Corrupt { .. }), "{damaged}");
 }
 
 #[test]

@@ -1,0 +1,57 @@
+//! The number of writes that the store has flushed, in a file of its own.
+//!
+//! sled takes corruption in its file for an interrupted write, and drops everything after it. The
+//! store counts its writes, so a count below this file's reveals the loss. The file is written after
+//! each flush and is not flushed itself: an older value only proves less.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use super::sealed::{seal, unseal};
+
+/// The name of the file, and the key of the count in the store.
+pub(super) const NAME: &str = "writes";
+
+pub(super) fn encode(writes: u64) -> Vec<u8> {
+    seal(NAME.as_bytes(), &writes.to_be_bytes())
+}
+
+pub(super) fn decode(sealed: &[u8]) -> Option<u64> {
+    Some(u64::from_be_bytes(unseal(NAME.as_bytes(), sealed).ok()?.try_into().ok()?))
+}
+
+pub(super) struct FlushMarker {
+    file: File,
+    writes: u64,
+}
+
+impl FlushMarker {
+    /// The count is 0 in a store of release 0.2.0, and if the file is corrupt.
+    pub fn open(store: &Path) -> io::Result<FlushMarker> {
+        let path = store.join(NAME);
+        let mut file = File::options().read(true).write(true).create(true).truncate(false).open(&path)?;
+        let mut bytes = Vec::new();
+        file.read_to_end(&mut bytes)?;
+        let writes = decode(&bytes);
+        if writes.is_none() && !bytes.is_empty() {
+            tracing::warn!(file = %path.display(), "rewriting a corrupt file of the metadata store");
+            file.set_len(0)?;
+        }
+        Ok(FlushMarker { file, writes: writes.unwrap_or(0) })
+    }
+
+    pub fn writes(&self) -> u64 {
+        self.writes
+    }
+
+    /// Never lowers the count, so that a loss is found again at the next start.
+    pub fn advance(&mut self, writes: u64) -> io::Result<()> {
+        if writes > self.writes {
+            self.file.write_all_at(&encode(writes), 0)?;
+            self.writes = writes;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,92 @@
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use openraft::storage::{RaftLogReader, RaftLogStorage, RaftLogStorageExt};
+use openraft::testing::blank_ent;
+use raftsman_types::{BrokerId, DirectoryId};
+
+use super::salvage::set_aside;
+use super::{OpenError, Storage};
+use crate::raft::types::Vote;
+
+const ENTRIES: u64 = 30;
+
+fn open(path: &Path) -> Result<Storage, OpenError> {
+    Storage::open(path, BrokerId(1), DirectoryId::ZERO, None)
+}
+
+/// The files of a store that was written in two runs, so that sled has a snapshot of its page table.
+async fn written_files() -> Vec<(PathBuf, Vec<u8>)> {
+    let home = tempfile::tempdir().unwrap();
+    for run in [0..ENTRIES / 2, ENTRIES / 2..ENTRIES] {
+        let mut storage = open(home.path()).unwrap();
+        for index in run.clone() {
+            storage.log.blocking_append([blank_ent(1, 1, index)]).await.unwrap();
+        }
+        storage.log.save_vote(&Vote::new(run.end, 1)).await.unwrap();
+    }
+    let paths = fs::read_dir(home.path().join("store")).unwrap().map(|entry| entry.unwrap().path());
+    let read = |path: PathBuf| (path.strip_prefix(home.path()).unwrap().to_owned(), fs::read(&path).unwrap());
+    paths.filter(|path| path.is_file()).map(read).collect()
+}
+
+/// The file removed, truncated, and with flipped bits at places that hold data.
+fn corruptions(bytes: &[u8], places: usize) -> Vec<Option<Vec<u8>>> {
+    let used: Vec<usize> = (0..bytes.len()).filter(|position| bytes[*position] != 0).collect();
+    let mut all = vec![None];
+    for (number, position) in used.iter().step_by(used.len().div_ceil(places)).enumerate() {
+        let mut flipped = bytes.to_vec();
+        flipped[*position] ^= 1 << (number % 8);
+        all.push(Some(flipped));
+        all.extend((number % 4 == 0).then(|| Some(bytes[..*position].to_vec())));
+    }
+    all
+}
+
+async fn assert_no_silent_loss(places: usize) {
+    let (files, mut detected) = (written_files().await, 0);
+    for (name, bytes) in &files {
+        for (number, content) in corruptions(bytes, places).into_iter().enumerate() {
+            let home = tempfile::tempdir().unwrap();
+            fs::create_dir(home.path().join("store")).unwrap();
+            for (other, bytes) in &files {
+                let bytes = if other == name { content.as_ref() } else { Some(bytes) };
+                bytes.into_iter().for_each(|bytes| fs::write(home.path().join(other), bytes).unwrap());
+            }
+            let case = format!("corruption {number} of {}", name.display());
+            match open(home.path()) {
+                Ok(mut storage) => {
+                    assert_eq!(storage.log.try_get_log_entries(..).await.unwrap().len() as u64, ENTRIES, "{case}");
+                    assert_eq!(storage.log.read_vote().await.unwrap(), Some(Vote::new(ENTRIES, 1)), "{case}");
+                }
+                Err(error) => {
+                    assert!(matches!(error, OpenError::Corrupt { .. }), "{case}: {error}");
+                    assert!(open(home.path()).is_err(), "{case} is accepted at the second start");
+                    let kept = set_aside(home.path()).unwrap();
+                    assert!(kept.join("store").is_dir() && open(home.path()).unwrap().log.is_pristine().unwrap());
+                    detected += 1;
+                }
+            }
+        }
+    }
+    assert!(detected > places / 2, "only {detected} corruptions were detected");
+}
+
+#[tokio::test]
+async fn a_corrupt_store_is_complete_or_reported() {
+    assert_no_silent_loss(16).await;
+}
+
+#[tokio::test]
+#[ignore = "long: opens thousands of stores"]
+async fn a_store_that_is_corrupt_at_any_place_is_complete_or_reported() {
+    assert_no_silent_loss(1000).await;
+}
+
+#[tokio::test]
+async fn a_store_without_a_flush_marker_opens() {
+    let home = tempfile::tempdir().unwrap();
+    open(home.path()).unwrap().log.blocking_append([blank_ent(1, 1, 0)]).await.unwrap();
+    fs::remove_file(home.path().join("store/writes")).unwrap();
+    assert!(!open(home.path()).unwrap().log.is_pristine().unwrap());
+}

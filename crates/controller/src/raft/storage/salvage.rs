@@ -1,0 +1,69 @@
+//! What a controller does with a corrupt metadata directory. Nothing is deleted.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use openraft::storage::RaftStateMachine;
+
+use super::feed::MetadataFeed;
+use super::log_store::read_entries;
+use super::snapshot_file::SnapshotDirectory;
+use super::state_machine::StateMachine;
+use super::{SNAPSHOTS, STORE};
+use crate::raft::kv::{SledStore, unless_corrupt};
+
+/// Holds the salvaged snapshot until it is complete.
+const SALVAGED: &str = "salvaged";
+
+/// Moves the store and the snapshots into a new subdirectory, and returns its path.
+pub(crate) fn set_aside(path: &Path) -> io::Result<PathBuf> {
+    let mut number = 1;
+    while path.join(format!("corrupt-{number}")).try_exists()? {
+        number += 1;
+    }
+    let kept = path.join(format!("corrupt-{number}"));
+    fs::create_dir(&kept)?;
+    // The store is last: a new store must never meet the old snapshots.
+    for name in [SNAPSHOTS, STORE] {
+        if path.join(name).try_exists()? {
+            fs::rename(path.join(name), kept.join(name))?;
+            File::open(&kept)?.sync_all()?;
+            File::open(path)?.sync_all()?;
+        }
+    }
+    Ok(kept)
+}
+
+/// Replaces the directory's content with one snapshot of what can still be read: the newest snapshot,
+/// and the entries after it up to the first corrupt one. Returns where the corrupt files are kept.
+///
+/// # Errors
+/// Nothing can be read, or the directory cannot be written.
+pub(crate) async fn salvage(path: &Path) -> io::Result<PathBuf> {
+    let salvaged = path.join(SALVAGED);
+    if salvaged.try_exists()? {
+        fs::remove_dir_all(&salvaged)?;
+    }
+    let (target, feed) = (SnapshotDirectory::open(salvaged.clone())?, Arc::<MetadataFeed>::default());
+    let from_snapshot = StateMachine::open(SnapshotDirectory::open(path.join(SNAPSHOTS))?, feed.clone());
+    let mut state =
+        unless_corrupt(from_snapshot)?.map_or_else(|| StateMachine::open(target.clone(), feed.clone()), Ok)?;
+    if let Some(store) = unless_corrupt(SledStore::open_incomplete(&path.join(STORE)))? {
+        for index in state.applied_index().map_or(0, |index| index + 1).. {
+            let read = unless_corrupt(read_entries(&store, index, index + 1, usize::MAX))?;
+            let Some(entries) = read.filter(|entries| !entries.is_empty()) else { break };
+            state.apply(entries).await.map_err(io::Error::other)?;
+        }
+    }
+    if feed.image().cluster_id.is_none() {
+        return Err(io::Error::other("no metadata can be read from it: see \"Lost metadata\" in docs/recovery.md"));
+    }
+    state.write_snapshot_to(&target)?;
+    let kept = set_aside(path)?;
+    fs::rename(salvaged, path.join(SNAPSHOTS))?;
+    fs::create_dir(path.join(STORE))?;
+    File::open(path)?.sync_all()?;
+    Ok(kept)
+}
