@@ -37,7 +37,13 @@ pub(crate) struct FileReader {
 impl File for FileReader {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         let Some(missing) = &self.missing else { return self.file.read_at(buffer, offset) };
-        self.file.read_at_without_waiting(buffer, offset).inspect_err(|error| {
+        let read = match self.file.read_at_without_waiting(buffer, offset) {
+            // Linux 5.9 and 5.10 may return 0 before the end of the file (readv(2), BUGS). Only a
+            // blocking read shows whether the bytes exist.
+            Ok(0) if !buffer.is_empty() && offset < self.file.length()? => Err(ErrorKind::Unsupported.into()),
+            read => read,
+        };
+        read.inspect_err(|error| {
             let reports_residency = match error.kind() {
                 ErrorKind::WouldBlock => true,
                 ErrorKind::Unsupported => false,
@@ -67,5 +73,55 @@ impl File for FileReader {
 
     fn sync_data(&self) -> io::Result<()> {
         Err(ErrorKind::PermissionDenied.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fs::read_full_at;
+
+    /// A file of ten bytes, of which reads that must not wait return nothing.
+    #[derive(Debug)]
+    struct ReturnsZero;
+
+    impl File for ReturnsZero {
+        fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+            Ok(buffer.len().min(10usize.saturating_sub(offset as usize)))
+        }
+
+        fn read_at_without_waiting(&self, _buffer: &mut [u8], _offset: u64) -> io::Result<usize> {
+            Ok(0)
+        }
+
+        fn write_all_at(&self, _bytes: &[u8], _offset: u64) -> io::Result<()> {
+            Ok(())
+        }
+
+        fn set_length(&self, _length: u64) -> io::Result<()> {
+            Ok(())
+        }
+
+        fn preallocate(&self, _length: u64) -> io::Result<()> {
+            Ok(())
+        }
+
+        fn length(&self) -> io::Result<u64> {
+            Ok(10)
+        }
+
+        fn sync_data(&self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn a_spurious_end_of_file_leads_to_a_blocking_read() {
+        let missing = Arc::<MissingBytes>::default();
+        let reader = FileReader { file: Arc::new(ReturnsZero), missing: Some(Arc::clone(&missing)) };
+        assert_eq!(read_full_at(&reader, &mut [0; 4], 10).expect("the real end"), 0);
+        assert!(missing.get().is_none());
+        read_full_at(&reader, &mut [0; 4], 9).expect_err("the byte exists");
+        assert!(!missing.get().expect("recorded").load(), "the read is not repeated without waiting");
     }
 }

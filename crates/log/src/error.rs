@@ -81,6 +81,12 @@ pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
     error.raw_os_error().is_some_and(|code| missing.contains(&code))
 }
 
+/// The base offset of the segment, if an error's path is that of its batches.
+pub fn segment_base_offset(path: &Path) -> Option<Offset> {
+    let digits = path.file_name()?.to_str()?.strip_suffix(".log")?;
+    digits.parse().ok()
+}
+
 pub(crate) trait IoContext<T> {
     fn context(self, operation: &'static str, path: &Path) -> Result<T, StorageError>;
 }
@@ -145,15 +151,6 @@ pub enum LogError {
 /// The remedy for an unreadable file. Empty where the caller adds its own.
 fn remedy(path: &Path) -> &'static str {
     match path.file_name().and_then(|name| name.to_str()) {
-        Some("recovery-point-offset-checkpoint") => {
-            "; remove it, and every log is checked from its first batch at the next startup"
-        }
-        Some("log-start-offset-checkpoint") => {
-            "; remove it, and logs begin where their first files do (deleted records may come back)"
-        }
-        Some("replication-offset-checkpoint") => {
-            "; remove it, and high watermarks are determined again from the replicas"
-        }
         Some("partition.metadata") => {
             "; restore it, or remove it, and the replica is assigned to the topic which now has its name"
         }
@@ -266,6 +263,17 @@ pub enum ReadError {
 }
 
 impl ReadError {
+    /// The base offset of the segment whose file is corrupt or missing, if that is the cause.
+    pub fn corrupt_segment(&self) -> Option<Offset> {
+        match self {
+            ReadError::Damaged { path, .. } => segment_base_offset(path),
+            ReadError::Storage(error) if error.source.kind() == io::ErrorKind::NotFound => {
+                segment_base_offset(&error.path)
+            }
+            _ => None,
+        }
+    }
+
     /// Whether too many files are open. The read can be retried.
     pub fn is_out_of_files(&self) -> bool {
         matches!(self, ReadError::Storage(error) if error.is_out_of_files())

@@ -50,7 +50,7 @@ pub(crate) fn without_mark(version: &str) -> &str {
     version.strip_suffix(ADVICE).unwrap_or(version).trim_end_matches(JOURNAL_MARK)
 }
 
-fn with_mark(text: &str, is_marked: bool) -> String {
+pub(crate) fn with_mark(text: &str, is_marked: bool) -> String {
     let mark = if is_marked { [JOURNAL_MARK, ADVICE].concat() } else { String::new() };
     let changed = |line: &str| match is_version(line) {
         true => {

@@ -32,6 +32,9 @@ pub enum DirectoriesError {
         /// Names the file and what is wrong with it.
         reason: LogError,
     },
+    /// `meta.properties` is missing or corrupt, and its copy is intact.
+    #[error("{problem}: restore the file from the node's backup copy with `{command}`, and start the node again")]
+    Restorable { problem: String, command: String },
     /// The directory has data but no `meta.properties`.
     #[error(
         "{path}/meta.properties is missing, but {found} is there, so the owner of this directory is unknown: restore the file \
@@ -92,6 +95,7 @@ impl DirectoriesError {
         match self {
             DirectoriesError::Unusable { .. }
             | DirectoriesError::Damaged { .. }
+            | DirectoriesError::Restorable { .. }
             | DirectoriesError::Unclaimed { .. } => true,
             DirectoriesError::Locked { .. }
             | DirectoriesError::WrongNode { .. }
@@ -178,8 +182,15 @@ impl Directories {
         // it may be on another file system.
         let fs = BoundedFs::new(Arc::new(RealFs::new()), Arc::clone(files));
         let directory = LogDirectory::open(Arc::new(fs), path).map_err(unusable)?;
-        let found = directory.read_meta_properties().map_err(unusable)?;
+        let found = directory.read_meta_properties();
         let any_partition = directory.any_partition().map_err(unusable)?;
+        if let Some(copy) = directory.read_identity_copy().map_err(unusable)?.filter(|it| it.node_id.0 == self.node_id)
+            && let Some(problem) = corruption(path, &found, &copy, any_partition.as_deref())
+        {
+            let command = directory.command_to_restore(&copy).map_err(unusable)?;
+            return Err(DirectoriesError::Restorable { problem, command });
+        }
+        let found = found.map_err(unusable)?;
         match &found {
             Some(properties) => self.check(path, properties)?,
             None => check_empty(path, any_partition.as_deref())?,
@@ -199,6 +210,7 @@ impl Directories {
             directory.write_meta_properties(&properties).map_err(unusable)?;
             self.new.push(path.to_owned());
         }
+        write_copy(&properties, path);
         Ok((directory, properties))
     }
 
@@ -277,16 +289,50 @@ impl Directories {
             properties.has_joined = true;
             let written = properties.write(&RealFs::new(), path);
             written.map_err(|error| DirectoriesError::Unusable { path: path.clone(), error })?;
+            write_copy(properties, path);
         }
         Ok(())
     }
 }
 
+/// A node starts without the copy, for example on a full disk.
+fn write_copy(properties: &MetaProperties, path: &Path) {
+    if let Err(error) = properties.write_copy(&RealFs::new(), path) {
+        tracing::warn!("meta.properties has no backup copy: {error}");
+    }
+}
+
+/// What is wrong with `meta.properties`, given the intact copy that this node wrote.
+fn corruption(
+    path: &Path,
+    found: &Result<Option<MetaProperties>, DirectoryError>,
+    copy: &MetaProperties,
+    any_partition: Option<&str>,
+) -> Option<String> {
+    let file = path.join("meta.properties");
+    match found {
+        Err(error @ DirectoryError::Log(LogError::MalformedFile { .. })) => Some(error.to_string()),
+        Err(_) => None,
+        Ok(None) => {
+            data_in(path, any_partition).map(|found| format!("{} is missing, but {found} is there", file.display()))
+        }
+        Ok(Some(found)) => {
+            let has_other_node_id = found.node_id != copy.node_id && found.directory_id == copy.directory_id;
+            (has_other_node_id || found.is_corruption_of(copy))
+                .then(|| format!("{} is corrupt, because its IDs are not the ones that were written", file.display()))
+        }
+    }
+}
+
+/// The name of a directory with data in `path`.
+fn data_in<'a>(path: &Path, any_partition: Option<&'a str>) -> Option<&'a str> {
+    any_partition.or(path.join(METADATA_DIRECTORY).is_dir().then_some(METADATA_DIRECTORY))
+}
+
 /// Refuses to format a directory that has data. With a new directory id, the replicas in it would
 /// count as lost.
 fn check_empty(path: &Path, any_partition: Option<&str>) -> Result<(), DirectoriesError> {
-    let metadata_log = path.join(METADATA_DIRECTORY).is_dir().then_some(METADATA_DIRECTORY);
-    match any_partition.or(metadata_log) {
+    match data_in(path, any_partition) {
         Some(found) => Err(DirectoriesError::Unclaimed { path: path.to_owned(), found: found.to_owned() }),
         None => Ok(()),
     }

@@ -113,6 +113,36 @@ fn the_error_for_a_damaged_meta_properties_names_the_file_and_the_damage() {
 }
 
 #[test]
+fn no_corruption_of_meta_properties_changes_the_ids_and_the_command_restores_the_file() {
+    let (_root, paths) = two();
+    let prepare = || Directories::prepare(&paths[..1], None, 7, counting());
+    prepare().unwrap().complete("kVTQiJDNRlSb4ZNXo2IT5A").unwrap();
+    let (file, id) = (paths[0].join("meta.properties"), prepare().unwrap().directory_id(&paths[0]));
+    let original = fs::read(&file).unwrap();
+    let mut commands = std::collections::BTreeSet::new();
+    for bit in 0..original.len() * 8 {
+        let mut flipped = original.clone();
+        flipped[bit / 8] ^= 1 << (bit % 8);
+        for content in [&flipped[..], &original[..bit / 8]] {
+            fs::write(&file, content).unwrap();
+            match prepare() {
+                Ok(it) => {
+                    assert_eq!((it.cluster_id(), it.directory_id(&paths[0])), (Some("kVTQiJDNRlSb4ZNXo2IT5A"), id))
+                }
+                Err(DirectoriesError::Restorable { command, .. }) => drop(commands.insert(command)),
+                Err(error) => panic!("bit {bit}: {error}"),
+            }
+        }
+    }
+    assert!(!commands.is_empty());
+    for command in commands {
+        fs::remove_file(&file).unwrap();
+        assert!(std::process::Command::new("sh").args(["-c", &command]).status().unwrap().success());
+        assert!(original.starts_with(&fs::read(&file).unwrap()) && prepare().unwrap().directory_id(&paths[0]) == id);
+    }
+}
+
+#[test]
 fn a_directory_that_kafka_formatted_keeps_its_ids() {
     let (_root, paths) = two();
     let text = "#\n#Fri Nov 20 10:00:00 UTC 2026\nnode.id=7\nversion=1\ndirectory.id=nv4hwGjJTYmYJDFa9B9SFw\n\

@@ -107,7 +107,9 @@ impl BrokerHandle {
         // The sender is a part of `self.state`, so the channel stays open.
         while is_any_online() && changes.changed().await.is_ok() {}
         tokio::time::sleep(FAILURE_REPORT_TIME).await;
-        "shutting down, because all log directories have failed: the log lines above say why".to_owned()
+        "shutting down, because all log directories have failed: the log lines above say why. Correct the \
+         cause, and start the node again"
+            .to_owned()
     }
 
     pub fn health(&self) -> Health {

@@ -281,6 +281,17 @@ mod tests {
     }
 
     #[test]
+    fn the_copy_replaces_a_corrupt_file() {
+        for (version, is_outdated) in [(20, false), (15, true)] {
+            let directory = tempfile::tempdir().unwrap();
+            let directories = [directory.path().to_owned()];
+            start(&directories, 20, 1);
+            std::fs::write(directories[0].join(POSITION_FILE), "corrupt").unwrap();
+            assert_eq!(start(&directories, version, 1).is_metadata_outdated(), is_outdated);
+        }
+    }
+
+    #[test]
     fn a_corrupt_file_and_an_offline_command_suspend_deletion() {
         let causes: [fn(&[PathBuf]); 2] = [
             |directories| std::fs::write(directories[0].join(POSITION_FILE), "corrupt").unwrap(),

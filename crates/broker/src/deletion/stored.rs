@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use prost::Message;
-use raftsman_log::dir::{POSITION_FILE, read_position_file, write_position_file};
+use raftsman_log::dir::{POSITION_FILE, read_position_copy, read_position_file, write_position_file};
 use raftsman_log::fs::RealFs;
 use raftsman_metadata::{SuspensionCause, Suspensions};
 use raftsman_records::crc32c;
@@ -18,9 +18,14 @@ pub(super) fn read(directory: &Path) -> Result<Option<StoredPosition>, String> {
         Err(error) if std::fs::read_dir(directory).is_ok() => return Err(error.to_string()),
         _ => return Ok(None),
     };
-    let body = bytes.split_first_chunk().filter(|(crc, body)| u32::from_be_bytes(**crc) == crc32c(body));
-    let stored = body.and_then(|(_, body)| StoredPosition::decode(body).ok()).filter(|it| !it.cluster_id.is_empty());
-    stored.map(Some).ok_or_else(|| format!("{} is corrupt", directory.join(POSITION_FILE).display()))
+    let copy = || decode(&read_position_copy(&RealFs::new(), directory).ok()??);
+    let stored = decode(&bytes).or_else(copy);
+    stored.map(Some).ok_or_else(|| format!("{} and its copy are corrupt", directory.join(POSITION_FILE).display()))
+}
+
+fn decode(bytes: &[u8]) -> Option<StoredPosition> {
+    let (_, body) = bytes.split_first_chunk().filter(|(crc, body)| u32::from_be_bytes(**crc) == crc32c(body))?;
+    StoredPosition::decode(body).ok().filter(|it| !it.cluster_id.is_empty())
 }
 
 pub(super) fn write(directory: &Path, stored: &StoredPosition) -> Result<(), String> {

@@ -90,6 +90,8 @@ pub struct CleanedGroup {
     pub(crate) replaces: Vec<(Offset, u64)>,
     /// The log's generations when the compaction started.
     pub(crate) generation: (u64, u64),
+    /// Whether the replaced files have to be removed without `file.delete.delay.ms`.
+    pub(crate) needs_space: bool,
 }
 
 impl CleanedGroup {

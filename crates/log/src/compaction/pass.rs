@@ -1,9 +1,10 @@
 use std::collections::HashMap;
+use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_records::{BatchHeader, RecordBatch};
+use raftsman_records::{BatchError, BatchHeader, RecordBatch};
 use raftsman_types::{Offset, ProducerId, WallTime};
 
 use super::CompactionLimits;
@@ -15,13 +16,16 @@ use super::plan::{CompactionPlan, SegmentFacts};
 use super::retain::{BatchContext, Retained, RetentionRules};
 use super::transactions::{CleanedTransactions, MarkerStatus};
 use crate::config::LogConfig;
-use crate::error::IoContext;
+use crate::error::{IoContext, StorageError};
 use crate::fs::OpenMode;
 use crate::index::{AbortedTransaction, TransactionIndex};
 use crate::producer::LastBatches;
 use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
+
+/// A compaction leaves at least the free disk space divided by this, for checkpoints and metadata.
+const SPARED_PART: u64 = 8;
 
 /// Throttles a compaction and can stop it.
 pub trait Throttler {
@@ -75,6 +79,16 @@ pub struct Compaction {
     pub(crate) groups: Vec<Range<usize>>,
     pub(crate) transactions: CleanedTransactions,
     pub(crate) stats: CompactionStats,
+    /// Why a segment was skipped. The pass ends with this error, after the other segments.
+    pub(crate) postponed: Option<StorageError>,
+}
+
+/// What compaction keeps of a group.
+#[derive(Debug, Clone, Copy)]
+struct Kept {
+    bytes: u64,
+    /// Whether the result differs from the original segments.
+    is_changed: bool,
 }
 
 impl Compaction {
@@ -152,30 +166,86 @@ impl Compaction {
 
     /// Compacts the next group of segments; `None` when all are done. Skips a segment that would
     /// not change.
+    ///
+    /// If the disk is nearly full, segments are compacted one by one, and only those whose result fits.
+    /// They free space for the others, which the next pass compacts.
     pub fn next_group(&mut self, throttler: &dyn Throttler) -> Result<Option<CleanedGroup>, CompactionError> {
         while let Some(group) = self.groups.pop() {
-            let (segment, changed) = self.clean(group.clone(), throttler)?;
-            let sources = &self.sources[group];
+            let directory = &self.storage.directory;
+            // A file system that does not report its free space fails the write instead.
+            let free = self.storage.fs.space(directory).map_or(u64::MAX, |space| space.free);
+            let usable = free - free / SPARED_PART;
+            if self.size_of(group.clone()) > usable {
+                if group.len() > 1 {
+                    self.groups.extend(group.rev().map(|i| i..i + 1));
+                    continue;
+                }
+                if !self.is_worth_writing(group.start, usable, throttler)? {
+                    continue;
+                }
+            }
+            let base_offset = self.sources[group.start].facts.base_offset;
+            let (storage, interval) = (self.storage.clone(), self.config.index_interval_bytes);
+            let mut writer =
+                CleanedWriter::create(&storage, base_offset, self.limits.io_buffer_bytes, interval, self.now)?;
+            let kept = self.clean(group.clone(), Some(&mut writer), throttler)?;
+            let sources = &self.sources[group.clone()];
             let cleaned = CleanedGroup {
+                segment: Some(writer.finish()?),
                 storage: self.storage.clone(),
-                base_offset: segment.base_offset,
+                base_offset,
                 replaces: sources.iter().map(|source| (source.facts.base_offset, source.facts.size)).collect(),
                 generation: self.generation,
-                segment: Some(segment),
+                needs_space: self.postponed.is_some() || self.size_of(group.start..self.sources.len()) > usable,
             };
-            self.stats.segments_before += sources.len();
-            self.stats.segments_after += 1;
-            self.stats.bytes_before += sources.iter().map(|source| source.facts.size).sum::<u64>();
-            self.stats.bytes_after += cleaned.segment.as_ref().map_or(0, |segment| segment.size);
-            if changed {
+            self.count(group, kept);
+            if kept.is_changed {
                 return Ok(Some(cleaned));
             }
         }
-        Ok(None)
+        self.postponed.take().map_or(Ok(None), |error| Err(error.into()))
     }
 
-    /// Writes the retained records of a group. Also returns whether they differ from the originals.
-    fn clean(&mut self, group: Range<usize>, throttler: &dyn Throttler) -> Result<(Segment, bool), CompactionError> {
+    /// The size of these segments with their indexes.
+    fn size_of(&self, segments: Range<usize>) -> u64 {
+        self.sources[segments].iter().map(|source| source.facts.size + 2 * source.facts.index_bytes).sum()
+    }
+
+    fn count(&mut self, group: Range<usize>, kept: Kept) {
+        self.stats.segments_before += group.len();
+        self.stats.segments_after += 1;
+        self.stats.bytes_before += self.sources[group].iter().map(|source| source.facts.size).sum::<u64>();
+        self.stats.bytes_after += kept.bytes;
+    }
+
+    /// Compacts a segment without writing, to learn whether the result differs and fits into `usable`
+    /// bytes. If not, the pass continues after the segment.
+    fn is_worth_writing(&mut self, i: usize, usable: u64, throttler: &dyn Throttler) -> Result<bool, CompactionError> {
+        let (before, facts) = (self.transactions.clone(), self.sources[i].facts);
+        let kept = self.clean(i..i + 1, None, throttler)?;
+        let needed = kept.bytes + 2 * facts.index_bytes;
+        if !kept.is_changed {
+            self.count(i..i + 1, kept);
+        } else if needed <= usable {
+            self.transactions = before;
+            return Ok(true);
+        } else {
+            // The segment keeps old values, which would come back without their tombstones.
+            self.deletions_kept_from = self.deletions_kept_from.min(facts.base_offset);
+            let reason = format!("the result needs {needed} bytes, and {usable} are available");
+            let path = Segment::log_path(&self.storage, facts.base_offset);
+            self.postponed = Some(StorageError::new("compact", &path, io::Error::new(ErrorKind::StorageFull, reason)));
+        }
+        Ok(false)
+    }
+
+    /// Passes the retained records of a group to `writer`.
+    fn clean(
+        &mut self,
+        group: Range<usize>,
+        mut writer: Option<&mut CleanedWriter<'_>>,
+        throttler: &dyn Throttler,
+    ) -> Result<Kept, CompactionError> {
         let keys = self.keys.take().ok_or(CompactionError::Superseded)?;
         let rules = RetentionRules {
             keys: &keys,
@@ -186,39 +256,39 @@ impl Compaction {
             now: self.now,
         };
         let sources = &self.sources[group];
-        let (base_offset, last) = (sources[0].facts.base_offset, sources.len() - 1);
-        let buffer_bytes = self.limits.io_buffer_bytes;
-        let interval = self.config.index_interval_bytes;
-        let mut writer = CleanedWriter::create(&self.storage, base_offset, buffer_bytes, interval, self.now)?;
-        let mut changed = sources.len() > 1;
+        let last = sources.len() - 1;
+        let mut kept = Kept { bytes: 0, is_changed: sources.len() > 1 };
         let transactions = &mut self.transactions;
         for (i, source) in sources.iter().enumerate() {
             let mut walk = |header: &BatchHeader, bytes: Bytes, ends_segment: bool| -> Result<bool, CompactionError> {
                 let batch = checked(&self.storage, source, header, bytes)?;
                 let status = follow(transactions, &batch);
-                if let Some(aborted) = status.aborted {
+                if let Some((writer, aborted)) = writer.as_mut().zip(status.aborted) {
                     writer.push_aborted(aborted);
                 }
                 let context = BatchContext { is_obsolete: status.is_obsolete, ends_group: ends_segment && i == last };
                 let retained = rules.retain(&batch, context);
-                match retained.map_err(|source_error| damaged(&self.storage, source, header, source_error))? {
-                    Retained::All => writer.push(header, batch.bytes())?,
-                    Retained::Nothing => changed = true,
+                let retained = retained.map_err(|error| damaged(&self.storage, source, header, error))?;
+                kept.is_changed |= !matches!(retained, Retained::All);
+                let (header, bytes): (BatchHeader, &[u8]) = match &retained {
+                    Retained::All => (*header, batch.bytes()),
+                    Retained::Nothing => return Ok(true),
                     Retained::Part(bytes) => {
-                        changed = true;
-                        let header = BatchHeader::parse(&bytes)
-                            .map_err(|source_error| damaged(&self.storage, source, header, source_error))?;
                         throttler.maybe_throttle(bytes.len() as u64)?;
-                        writer.push(&header, &bytes)?;
+                        let parsed = BatchHeader::parse(bytes);
+                        (parsed.map_err(|error| damaged(&self.storage, source, header, error))?, bytes)
                     }
+                };
+                kept.bytes += bytes.len() as u64;
+                if let Some(writer) = &mut writer {
+                    writer.push(&header, bytes)?;
                 }
                 Ok(true)
             };
-            walk_batches(&self.storage, source, buffer_bytes, throttler, &mut walk)?;
+            walk_batches(&self.storage, source, self.limits.io_buffer_bytes, throttler, &mut walk)?;
         }
-        let segment = writer.finish()?;
         self.keys = Some(keys);
-        Ok((segment, changed))
+        Ok(kept)
     }
 }
 
@@ -244,24 +314,31 @@ fn walk_batches(
     throttler: &dyn Throttler,
     visit: &mut dyn FnMut(&BatchHeader, Bytes, bool) -> Result<bool, CompactionError>,
 ) -> Result<bool, CompactionError> {
-    let SegmentFacts { base_offset, size, .. } = source.facts;
+    let SegmentFacts { base_offset, next_base, size, .. } = source.facts;
     let path = Segment::log_path(storage, base_offset);
     let file = storage.fs.open(&path, OpenMode::Read).context("open", &path).map_err(CompactionError::reading)?;
     let mut scanner = BatchScanner::new(&*file, &path, 0, size, block_bytes);
-    let mut offset = base_offset;
+    // The ends of the last two batches. Of two batches that overlap, either may be the corrupt one.
+    let (mut previous, mut offset) = (base_offset, base_offset);
     loop {
         let header = match scanner.header()? {
             Scanned::Batch(header) => header,
             Scanned::End => return Ok(true),
             Scanned::Bad(source) => return Err(CompactionError::Damaged { path, offset, source }),
         };
+        // The CRC does not cover the offset, and a wrong one would make an old value the newest.
+        if header.base_offset < offset || header.next_offset() > next_base {
+            let what = "its offset does not match its position";
+            let source = BatchError::Inconsistent { base_offset: header.base_offset, what };
+            return Err(CompactionError::Damaged { path, offset: previous, source });
+        }
         let bytes = scanner.batch(&header)?;
         throttler.maybe_throttle(bytes.len() as u64)?;
         let ends_segment = scanner.position() + header.size_in_bytes() as u64 == size;
         if !visit(&header, bytes, ends_segment)? {
             return Ok(false);
         }
-        offset = header.next_offset();
+        (previous, offset) = (offset, header.next_offset());
         scanner.skip(&header);
     }
 }
@@ -277,12 +354,7 @@ fn checked(
     batch.map_err(|error| damaged(storage, source, header, error))
 }
 
-fn damaged(
-    storage: &LogStorage,
-    source: &SourceSegment,
-    header: &BatchHeader,
-    error: raftsman_records::BatchError,
-) -> CompactionError {
+fn damaged(storage: &LogStorage, source: &SourceSegment, header: &BatchHeader, error: BatchError) -> CompactionError {
     let path = Segment::log_path(storage, source.facts.base_offset);
     CompactionError::Damaged { path, offset: header.base_offset, source: error }
 }

@@ -8,7 +8,7 @@ use crate::index::AbortedTransaction;
 /// Tracks the transactions of a log from its first batch on, to know which data was aborted and
 /// which markers have no data left. Compaction stays below the last stable offset, so every
 /// transaction here is complete.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct CleanedTransactions {
     /// Aborted transactions that begin later, ordered by first offset.
     upcoming: VecDeque<AbortedTransaction>,
@@ -16,7 +16,7 @@ pub(crate) struct CleanedTransactions {
     committed: HashSet<ProducerId>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct AbortedUnderWay {
     transaction: AbortedTransaction,
     /// Whether the log still has a batch of the transaction.

@@ -1,35 +1,85 @@
+//! The checkpoint files that the logs of a directory share.
+//!
+//! Kafka's format has no checksum, and a wrong log start offset would delete records. The last entry
+//! is therefore a checksum of the others. It has the form of a partition that cannot exist, so Kafka
+//! and earlier releases ignore it, and drop it when they rewrite the file.
+
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::path::Path;
 use std::sync::PoisonError;
 
+use raftsman_records::crc32c;
 use raftsman_types::{Offset, TopicPartition};
 
 use super::{DirectoryError, LogDirectory};
 use crate::atomic_file::{read_small, write_atomically};
-use crate::checkpoint::{checkpoint_lines, format_checkpoint, parse_checkpoint};
+use crate::checkpoint::{checkpoint_lines, format_checkpoint};
 use crate::error::LogError;
 
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
 const COMPACTED_OFFSETS: &str = "cleaner-offset-checkpoint";
+const ALL: [&str; 4] = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_START_OFFSETS, COMPACTED_OFFSETS];
+/// The offset that follows is negative, because release 0.2.0 preserves positive recovery points.
+const CHECKSUM_PREFIX: &str = "__checksum -1 ";
 
-struct Line<'a>(&'a TopicPartition, Offset);
+fn checksum_line(lines: &[impl AsRef<str>]) -> String {
+    let text: Vec<&str> = lines.iter().map(AsRef::as_ref).collect();
+    format!("{CHECKSUM_PREFIX}{}", -1 - i64::from(crc32c(text.join("\n").as_bytes())))
+}
 
-impl fmt::Display for Line<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} {}", self.0.topic, self.0.partition, self.1)
+fn format_offsets(mut lines: Vec<String>) -> String {
+    if !lines.is_empty() {
+        lines.push(checksum_line(&lines));
+    }
+    format_checkpoint(lines.into_iter())
+}
+
+/// The lines of a file, checked against the checksum if there is one.
+fn checked_lines<'a>(path: &Path, bytes: &'a [u8]) -> Result<Vec<&'a str>, LogError> {
+    let mut lines = checkpoint_lines(path, bytes)?;
+    let malformed = |reason: &str| LogError::MalformedFile { path: path.to_owned(), reason: reason.to_owned() };
+    match lines.pop_if(|line| line.starts_with(CHECKSUM_PREFIX)) {
+        Some(stored) if stored != checksum_line(&lines) => Err(malformed("its checksum is wrong")),
+        _ if !bytes.ends_with(b"\n") => Err(malformed("its last line is incomplete")),
+        _ => Ok(lines),
     }
 }
 
-/// The checkpoint files of a log directory. Reading a missing file returns an empty map; writing
-/// replaces the whole file durably.
+fn parse_offsets(path: &Path, bytes: &[u8]) -> Result<BTreeMap<TopicPartition, Offset>, LogError> {
+    let entry = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [topic, partition, offset] => {
+            let partition = partition.parse().ok().filter(|partition| *partition >= 0)?;
+            Some((TopicPartition { topic: topic.into(), partition }, offset.parse().ok()?))
+        }
+        _ => None,
+    };
+    let invalid =
+        |line| LogError::MalformedFile { path: path.to_owned(), reason: format!("line {line:?} is not a valid entry") };
+    checked_lines(path, bytes)?.into_iter().map(|line| entry(line).ok_or_else(|| invalid(line))).collect()
+}
+
+/// Reading a missing or corrupt file returns an empty map, because the logs have all that is needed
+/// to write it again. Writing replaces the whole file durably.
 impl LogDirectory {
+    /// Whether all files exist and are intact.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn has_intact_checkpoints(&self) -> Result<bool, DirectoryError> {
+        for path in ALL.map(|name| self.path.join(name)) {
+            if self.read_checkpoint(&path)?.is_none_or(|bytes| parse_offsets(&path, &bytes).is_err()) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     /// The recovery point of each log: everything below it was flushed.
     ///
     /// # Errors
-    /// Storage, or a file that is not a checkpoint.
+    /// Storage.
     pub fn read_recovery_points(&self) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
         self.read_offsets(RECOVERY_POINTS)
     }
@@ -43,7 +93,7 @@ impl LogDirectory {
     /// The high watermark of each partition, as last checkpointed.
     ///
     /// # Errors
-    /// Storage, or a file that is not a checkpoint.
+    /// Storage.
     pub fn read_high_watermarks(&self) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
         self.read_offsets(HIGH_WATERMARKS)
     }
@@ -55,7 +105,7 @@ impl LogDirectory {
     /// The start offset of each log that does not start at its first segment's base offset.
     ///
     /// # Errors
-    /// Storage, or a file that is not a checkpoint.
+    /// Storage.
     pub fn read_log_start_offsets(&self) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
         self.read_offsets(LOG_START_OFFSETS)
     }
@@ -64,16 +114,9 @@ impl LogDirectory {
         self.write_offsets(LOG_START_OFFSETS, offsets)
     }
 
-    /// The offset up to which each log is compacted. An unreadable file counts as missing, because
-    /// only the next compaction depends on it: it starts at the beginning of each log.
+    /// The offset up to which each log is compacted.
     pub fn read_compacted_offsets(&self) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
-        match self.read_offsets(COMPACTED_OFFSETS) {
-            Err(DirectoryError::Log(error @ LogError::MalformedFile { .. })) => {
-                tracing::warn!(%error, "compaction will start at the beginning of each log");
-                Ok(BTreeMap::new())
-            }
-            read => read,
-        }
+        self.read_offsets(COMPACTED_OFFSETS)
     }
 
     /// Writes the `Log::compacted_upto` of every log. Call it before
@@ -87,14 +130,19 @@ impl LogDirectory {
     pub(super) fn forget_offsets(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
         let _guard = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
         let names: BTreeSet<String> = partitions.iter().map(|at| format!("{} {}", at.topic, at.partition)).collect();
-        for name in [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_START_OFFSETS, COMPACTED_OFFSETS] {
+        for name in ALL {
             let path = self.path.join(name);
             let Some(bytes) = self.read_checkpoint(&path)? else { continue };
-            let mut lines = checkpoint_lines(&path, &bytes)?;
+            // No entry of a corrupt file is ever used.
+            let Ok(mut lines) = checked_lines(&path, &bytes) else { continue };
             let count = lines.len();
             lines.retain(|line| line.rsplit_once(' ').is_none_or(|(name, _)| !names.contains(name)));
             if lines.len() < count {
-                write_atomically(&*self.fs, &path, format_checkpoint(lines.into_iter()).as_bytes())?;
+                write_atomically(
+                    &*self.fs,
+                    &path,
+                    format_offsets(lines.into_iter().map(str::to_owned).collect()).as_bytes(),
+                )?;
             }
         }
         Ok(())
@@ -108,20 +156,16 @@ impl LogDirectory {
     fn read_offsets(&self, name: &str) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
         let path = self.path.join(name);
         let Some(bytes) = self.read_checkpoint(&path)? else { return Ok(BTreeMap::new()) };
-        let entries = parse_checkpoint(&path, &bytes, |words| match words {
-            [topic, partition, offset] => {
-                let partition = TopicPartition { topic: (*topic).into(), partition: partition.parse().ok()? };
-                Some((partition, offset.parse().ok()?))
-            }
-            _ => None,
-        })?;
-        Ok(entries.into_iter().collect())
+        Ok(parse_offsets(&path, &bytes).unwrap_or_else(|error| {
+            tracing::warn!("{error}; the file is rebuilt from the logs");
+            BTreeMap::new()
+        }))
     }
 
     fn write_offsets(&self, name: &str, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
         let _guard = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
-        let lines = offsets.iter().map(|(partition, offset)| Line(partition, *offset));
-        write_atomically(&*self.fs, &self.path.join(name), format_checkpoint(lines).as_bytes())?;
+        let lines = offsets.iter().map(|(at, offset)| format!("{} {} {offset}", at.topic, at.partition)).collect();
+        write_atomically(&*self.fs, &self.path.join(name), format_offsets(lines).as_bytes())?;
         Ok(())
     }
 }

@@ -30,7 +30,7 @@ impl LogDirectory {
     /// identity in `meta.properties` and the metadata log stay as they are.
     ///
     /// # Errors
-    /// Storage, a damaged journal or a malformed checkpoint file. The call can be repeated.
+    /// Storage, or a corrupt journal. The call can be repeated.
     pub fn prepare_for_kafka(&self) -> Result<(), DirectoryError> {
         self.replay_journal(&self.partitions()?)?;
         self.clear_replicas_without_id()?;
@@ -41,6 +41,7 @@ impl LogDirectory {
         // A later takeover begins another history of the metadata.
         let position = self.path.join(super::POSITION_FILE);
         remove_if_there(&*self.fs, &position)?;
+        remove_if_there(&*self.fs, &self.path.join(super::identity_copy::NAME))?;
         self.recover_logs()?;
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))
     }

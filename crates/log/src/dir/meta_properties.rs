@@ -61,6 +61,10 @@ impl MetaProperties {
     /// Writes the file durably and atomically. The process must hold the directory's lock, though
     /// the caller need not have the [`LogDirectory`] at hand.
     pub fn write(&self, fs: &dyn FileSystem, directory: &Path) -> Result<(), DirectoryError> {
+        Ok(write_identity(fs, directory, &self.to_text())?)
+    }
+
+    pub(super) fn to_text(&self) -> String {
         let MetaProperties { cluster_id, node_id, directory_id, has_joined, handover } = self;
         let (version, id_name) = if self.has_no_ids() { ("0", "broker.id") } else { ("1", "node.id") };
         let version = handover.map_or(version, Handover::version);
@@ -75,7 +79,7 @@ impl MetaProperties {
         if *has_joined {
             text.push_str(&format!("{JOINED}=true\n"));
         }
-        Ok(write_identity(fs, directory, &text)?)
+        text
     }
 
     /// Whether neither cluster nor directory id is known. Only a file of version 0 may lack both,
@@ -104,7 +108,7 @@ impl LogDirectory {
 /// else. Version 1 has `node.id`. Like Kafka, this accepts neither key in place of the other. A
 /// version 1 file without a cluster id and a directory id is rejected: it would otherwise be taken
 /// for that of a node that has not joined a cluster yet.
-fn parse(text: &str) -> Result<MetaProperties, String> {
+pub(super) fn parse(text: &str) -> Result<MetaProperties, String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '!']));
     let mut fields = Vec::new();
     for line in lines {

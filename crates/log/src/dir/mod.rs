@@ -5,11 +5,14 @@ mod checkpoints;
 mod clean_shutdown;
 mod for_kafka;
 mod generation;
+mod identity_copy;
 mod kept;
 mod meta_properties;
 mod partitions;
 mod position_file;
+mod quarantine;
 mod replaying;
+mod scrub_file;
 mod survey;
 mod syncing;
 
@@ -17,7 +20,8 @@ pub use clean_shutdown::CleanShutdown;
 pub use kept::KeptPartition;
 pub use meta_properties::{Handover, MetaProperties};
 pub use partitions::PartitionDirectory;
-pub use position_file::{POSITION_FILE, read_position_file, write_position_file};
+pub use position_file::{POSITION_FILE, read_position_copy, read_position_file, write_position_file};
+pub use quarantine::{QuarantineKind, Quarantined};
 pub use replaying::Replayed;
 pub use survey::{ConversionForecast, SurveyedReplica, is_in_use, survey, visit_records};
 

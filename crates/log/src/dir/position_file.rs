@@ -3,12 +3,13 @@
 
 use std::path::Path;
 
-use crate::atomic_file::{read_small, write_atomically};
+use crate::atomic_file::{read_small, write_atomically, write_renamed};
 use crate::error::StorageError;
 use crate::fs::FileSystem;
 
 /// The name of the file in a log directory.
 pub const POSITION_FILE: &str = "raftsman-metadata-position";
+const COPY: &str = "raftsman-metadata-position-copy";
 
 /// Reads the file, if the directory has one.
 ///
@@ -18,10 +19,19 @@ pub fn read_position_file(fs: &dyn FileSystem, directory: &Path) -> Result<Optio
     read_small(fs, &directory.join(POSITION_FILE))
 }
 
-/// Replaces the file atomically and durably.
+/// Reads the copy, which replaces a corrupt file. After a power cut it may be older, or torn.
+///
+/// # Errors
+/// Storage.
+pub fn read_position_copy(fs: &dyn FileSystem, directory: &Path) -> Result<Option<Vec<u8>>, StorageError> {
+    read_small(fs, &directory.join(COPY))
+}
+
+/// Replaces the file atomically and durably, and its copy.
 ///
 /// # Errors
 /// Storage. The previous content stays.
 pub fn write_position_file(fs: &dyn FileSystem, directory: &Path, content: &[u8]) -> Result<(), StorageError> {
+    write_renamed(fs, &directory.join(COPY), content, false)?;
     write_atomically(fs, &directory.join(POSITION_FILE), content)
 }

@@ -63,6 +63,13 @@ impl<E: IndexEntry> SparseIndex<E> {
         }
     }
 
+    /// `None` if the file was removed or truncated. A lookup then starts at the segment's first batch.
+    fn open_if_complete(&self, storage: &LogStorage, path: &Path) -> Result<Option<Arc<dyn File>>, StorageError> {
+        let Some(file) = open_if_there(&*storage.fs, path)? else { return Ok(None) };
+        let length = file.length().context("read", path)?;
+        Ok((length >= u64::from(self.persisted) * E::BYTES as u64).then_some(file))
+    }
+
     /// The last entry whose key is at most `key`.
     pub(crate) fn floor(&self, storage: &LogStorage, base_offset: i64, key: i64) -> Result<Option<E>, StorageError> {
         let in_pending = self.pending.partition_point(|entry| entry.key() <= key);
@@ -73,7 +80,7 @@ impl<E: IndexEntry> SparseIndex<E> {
             return Ok(None);
         }
         let path = Self::path(storage, base_offset);
-        let Some(file) = open_if_there(&*storage.fs, &path)? else { return Ok(None) };
+        let Some(file) = self.open_if_complete(storage, &path)? else { return Ok(None) };
         let file = storage.reader(file);
         let count = partition_point(&file, self.persisted, |entry: &E| entry.key() <= key).context("read", &path)?;
         match count.checked_sub(1) {
@@ -86,7 +93,7 @@ impl<E: IndexEntry> SparseIndex<E> {
     pub(crate) fn ceiling(&self, storage: &LogStorage, base_offset: i64, key: i64) -> Result<Option<E>, StorageError> {
         let path = Self::path(storage, base_offset);
         if self.persisted > 0
-            && let Some(file) = open_if_there(&*storage.fs, &path)?
+            && let Some(file) = self.open_if_complete(storage, &path)?
         {
             let file = storage.reader(file);
             let below = partition_point(&file, self.persisted, |entry: &E| entry.key() < key).context("read", &path)?;
@@ -152,7 +159,7 @@ impl<E: IndexEntry> SparseIndex<E> {
             return Ok(());
         }
         let path = Self::path(storage, base_offset);
-        let Some(file) = open_if_there(&*storage.fs, &path)? else {
+        let Some(file) = self.open_if_complete(storage, &path)? else {
             self.persisted = 0;
             return Ok(());
         };

@@ -1,7 +1,8 @@
 use std::io::{self, ErrorKind};
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 
+use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerId};
 
 use crate::atomic_file::{read_small, remove_if_there};
@@ -77,7 +78,28 @@ pub fn raw_aborted_transactions(bytes: &[u8]) -> (Vec<RawAbortedTransaction>, us
 #[derive(Debug, Clone, Default)]
 pub(crate) struct TransactionIndex {
     persisted: usize,
+    blocks: Vec<Block>,
     pending: Vec<AbortedTransaction>,
+}
+
+/// Describes up to [`BLOCK_ENTRIES`] entries of the file, which has no checksums itself. A wrong
+/// entry would show aborted records to consumers, or make compaction remove committed ones.
+#[derive(Debug, Clone, Copy, Default)]
+struct Block {
+    /// The marker of the last entry.
+    last_offset: Offset,
+    checksum: u32,
+}
+
+/// The sum of the entries' CRCs, so that entries can be added later.
+fn checksum(bytes: &[u8]) -> u32 {
+    bytes.chunks(ENTRY_BYTES).map(crc32c).fold(0, u32::wrapping_add)
+}
+
+fn encode(entries: &[AbortedTransaction]) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(entries.len() * ENTRY_BYTES);
+    entries.iter().for_each(|entry| entry.encode(&mut bytes));
+    bytes
 }
 
 /// Parses a segment's index file; `None` if it is invalid. A missing file means no entries.
@@ -88,15 +110,8 @@ pub(crate) fn parse_transaction_index(bytes: &[u8], base_offset: Offset) -> Opti
     (rest.is_empty() && rising).then_some(entries)
 }
 
-/// The entries with these positions in an index file.
-fn read_entries(file: &dyn File, range: Range<usize>, base_offset: Offset) -> io::Result<Vec<AbortedTransaction>> {
-    let mut bytes = vec![0; range.len() * ENTRY_BYTES];
-    let is_whole = read_full_at(file, &mut bytes, (range.start * ENTRY_BYTES) as u64)? == bytes.len();
-    parse_transaction_index(&bytes, base_offset).filter(|_| is_whole).ok_or_else(damaged)
-}
-
 fn damaged() -> io::Error {
-    io::Error::new(ErrorKind::InvalidData, "it is corrupt; restart the broker to rebuild it")
+    io::Error::new(ErrorKind::InvalidData, "it is corrupt")
 }
 
 impl TransactionIndex {
@@ -109,12 +124,43 @@ impl TransactionIndex {
         let path = TransactionIndex::path(storage, base_offset);
         let Some(bytes) = read_small(&*storage.fs, &path)? else { return Ok(Some(TransactionIndex::default())) };
         let entries = parse_transaction_index(&bytes, base_offset);
-        Ok(entries.map(|entries| TransactionIndex { persisted: entries.len(), pending: Vec::new() }))
+        Ok(entries.map(TransactionIndex::written))
+    }
+
+    /// An index whose file has these entries.
+    fn written(entries: Vec<AbortedTransaction>) -> TransactionIndex {
+        let mut index = TransactionIndex::of(entries);
+        index.pending_are_written();
+        index
+    }
+
+    fn read_block(&self, file: &dyn File, block: usize, base_offset: Offset) -> io::Result<Vec<AbortedTransaction>> {
+        let first = block * BLOCK_ENTRIES;
+        let mut bytes = vec![0; (self.persisted - first).min(BLOCK_ENTRIES) * ENTRY_BYTES];
+        let is_whole = read_full_at(file, &mut bytes, (first * ENTRY_BYTES) as u64)? == bytes.len();
+        let is_intact = is_whole && checksum(&bytes) == self.blocks[block].checksum;
+        parse_transaction_index(&bytes, base_offset).filter(|_| is_intact).ok_or_else(damaged)
+    }
+
+    /// The content of the file; `None` if it lacks the entries that were written.
+    pub(crate) fn intact_content(
+        &self,
+        storage: &LogStorage,
+        base_offset: Offset,
+    ) -> Result<Option<Vec<u8>>, StorageError> {
+        if self.persisted == 0 {
+            return Ok(Some(Vec::new()));
+        }
+        let bytes = read_small(&*storage.fs, &TransactionIndex::path(storage, base_offset))?.unwrap_or_default();
+        let is_intact = bytes.get(..self.persisted * ENTRY_BYTES).is_some_and(|written| {
+            written.chunks(BLOCK_ENTRIES * ENTRY_BYTES).map(checksum).eq(self.blocks.iter().map(|block| block.checksum))
+        });
+        Ok(is_intact.then_some(bytes))
     }
 
     /// An index with these entries, none of them written yet.
     pub(crate) fn of(entries: Vec<AbortedTransaction>) -> TransactionIndex {
-        TransactionIndex { persisted: 0, pending: entries }
+        TransactionIndex { pending: entries, ..TransactionIndex::default() }
     }
 
     pub(crate) fn push(&mut self, entry: AbortedTransaction) {
@@ -156,24 +202,16 @@ impl TransactionIndex {
             let first = entries.partition_point(|entry| entry.last_offset < from);
             entries[first..].iter().copied().try_for_each(&mut visit)
         };
-        if self.persisted > 0 {
+        let first_block = self.blocks.partition_point(|block| block.last_offset < from);
+        if first_block < self.blocks.len() {
             let path = TransactionIndex::path(storage, base_offset);
             let file = match storage.fs.open(&path, OpenMode::Read) {
                 Err(error) if error.kind() == ErrorKind::NotFound => Err(damaged()),
                 opened => opened,
             };
             let file = storage.reader(file.context("open", &path)?);
-            let read = |range| read_entries(&file, range, base_offset).context("read", &path);
-            let (mut low, mut high) = (0, if from > base_offset { self.persisted } else { 0 });
-            while high - low > BLOCK_ENTRIES {
-                let middle = low.midpoint(high);
-                match read(middle..middle + 1)?.iter().any(|entry| entry.last_offset < from) {
-                    true => low = middle,
-                    false => high = middle,
-                }
-            }
-            for first in (low..self.persisted).step_by(BLOCK_ENTRIES) {
-                if visit_all(&read(first..self.persisted.min(first + BLOCK_ENTRIES))?).is_break() {
+            for block in first_block..self.blocks.len() {
+                if visit_all(&self.read_block(&file, block, base_offset).context("read", &path)?).is_break() {
                     return Ok(ControlFlow::Break(()));
                 }
             }
@@ -181,26 +219,29 @@ impl TransactionIndex {
         Ok(visit_all(&self.pending))
     }
 
-    /// Length and CRC of the index file. The index must have no pending entries.
+    /// Length and CRC of the index file. The index must have no pending entries. A corrupt file gets a
+    /// seal that no file matches, so that the next startup rebuilds it.
     pub(crate) fn seal(&self, storage: &LogStorage, base_offset: Offset) -> Result<TransactionSeal, StorageError> {
-        if self.persisted == 0 {
-            return Ok(TransactionSeal::default());
-        }
-        let bytes = read_small(&*storage.fs, &TransactionIndex::path(storage, base_offset))?.unwrap_or_default();
-        Ok(TransactionSeal::of(&bytes))
+        let content = self.intact_content(storage, base_offset)?;
+        Ok(content.map_or(TransactionSeal { length: u32::MAX, crc: 0 }, |bytes| TransactionSeal::of(&bytes)))
     }
 
     /// The content of an index file that does not exist yet.
     pub(crate) fn encode_pending(&self) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(self.pending.len() * ENTRY_BYTES);
-        self.pending.iter().for_each(|entry| entry.encode(&mut bytes));
-        bytes
+        encode(&self.pending)
     }
 
     /// Records that the pending entries are in the file.
     pub(crate) fn pending_are_written(&mut self) {
-        self.persisted += self.pending.len();
-        self.pending = Vec::new();
+        for entry in std::mem::take(&mut self.pending) {
+            if self.persisted.is_multiple_of(BLOCK_ENTRIES) {
+                self.blocks.push(Block::default());
+            }
+            let block = &mut self.blocks[self.persisted / BLOCK_ENTRIES];
+            block.last_offset = entry.last_offset;
+            block.checksum = block.checksum.wrapping_add(checksum(&encode(&[entry])));
+            self.persisted += 1;
+        }
     }
 
     /// Writes the pending entries without syncing them: a flush does that once the segment is
@@ -236,8 +277,7 @@ impl TransactionIndex {
             self.pending.truncate(kept - self.persisted);
             return Ok(());
         }
-        self.pending = Vec::new();
-        self.persisted = kept;
+        *self = TransactionIndex::written(entries);
         let path = TransactionIndex::path(storage, base_offset);
         if kept == 0 {
             return remove_if_there(&*storage.fs, &path);

@@ -16,7 +16,7 @@ pub(crate) use replay::JournalContent;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -95,6 +95,11 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Journal {
+    /// Whether a directory has journal files.
+    pub(crate) fn exists_in(fs: &dyn FileSystem, directory: &Path) -> Result<bool, StorageError> {
+        Ok(!Generation::list(fs, directory)?.is_empty())
+    }
+
     /// Has no files, and refuses all entries, until the first [`Journal::turn`].
     pub(crate) fn new(fs: Arc<dyn FileSystem>, directory: PathBuf) -> Journal {
         let (other, writer, queue, exists) = Default::default();

@@ -34,16 +34,20 @@ impl JournalContent {
     /// Reads a directory's journal; `None` if it has none.
     pub(crate) fn read(fs: &dyn FileSystem, directory: &Path) -> Result<Option<JournalContent>, LogError> {
         let mut content = JournalContent::default();
-        for generation in Generation::list(fs, directory)? {
+        let generations = Generation::list(fs, directory)?;
+        for generation in &generations {
             let path = generation.path(directory);
             let file = fs.open(&path, OpenMode::Read).context("open", &path)?;
             let mut bytes = vec![0; file.length().context("read", &path)? as usize];
             let read = read_full_at(&*file, &mut bytes, 0).context("read", &path)?;
             let (entries, end) = decode_file(generation.salt, &Bytes::from(bytes).slice(..read)).map_err(|position| {
+                // The newer file may revoke entries of the older one, so neither is used alone.
+                let rename = |it: &Generation| format!("mv '{0}' '{0}.corrupt'", it.path(directory).display());
                 let reason = format!(
-                    "it is corrupt at byte {position}, and has the last records that were flushed here. Replace the \
-                     log directory by an empty one if other brokers have its replicas; otherwise remove all files \
-                     named {NAME_PREFIX}* to start without those records"
+                    "it is corrupt at byte {position}, and has the last records that were flushed here. Replicas copy \
+                     those records from other brokers; a partition without another replica loses them. To continue, \
+                     run `{}`, and start the node again",
+                    generations.iter().map(rename).collect::<Vec<_>>().join(" && ")
                 );
                 LogError::MalformedFile { path: path.clone(), reason }
             })?;

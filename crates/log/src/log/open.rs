@@ -68,13 +68,13 @@ impl LogOpening {
     /// As for [`Log::open_unsynced`].
     pub fn open(self, report: &dyn Fn(OpeningWork)) -> Result<(Log, Recovery), LogError> {
         let checked = |bytes| report(OpeningWork::Checked(bytes));
-        match Log::open_left(self.clone(), 0, &checked) {
+        match Log::open_left(self.clone(), 0, &checked, false) {
             Err(LogError::LegacyFormat { .. }) => {
                 let storage = LogStorage::new(Arc::clone(&self.fs), self.directory.as_path());
                 let converted = |bytes| report(OpeningWork::Converted(bytes));
                 let converter =
                     Converter { storage: &storage, segment_bytes_max: SEGMENT_BYTES_MAX, converted: &converted };
-                Log::open_left(self, converter.convert_all()?, &checked)
+                Log::open_left(self, converter.convert_all()?, &checked, false)
             }
             opened => opened,
         }
@@ -147,7 +147,12 @@ impl Log {
         LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark: 0, now }.open(&|_| ())
     }
 
-    fn open_left(opening: LogOpening, converted: usize, checked: &dyn Fn(u64)) -> Result<(Log, Recovery), LogError> {
+    pub(super) fn open_left(
+        opening: LogOpening,
+        converted: usize,
+        checked: &dyn Fn(u64),
+        keeps_corrupt: bool,
+    ) -> Result<(Log, Recovery), LogError> {
         let LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark, now } = opening;
         let storage = LogStorage::new(fs, directory);
         let clean_shutdown = shutdown == PreviousShutdown::Clean;
@@ -158,12 +163,8 @@ impl Log {
             listed => listed.context("list", &storage.directory)?,
         };
         let shutdown = check_links(&storage, &entries, shutdown)?;
-        // Many small logs are opened at once, so files that the listing does not have are not
-        // looked up.
-        let mut caps = match entries.iter().any(|entry| entry.name == CAP_NAME) {
-            true => read_caps(&storage)?,
-            false => None,
-        };
+        // Many small logs are opened at once, so files that the listing lacks are not looked up.
+        let mut caps = if entries.iter().any(|entry| entry.name == CAP_NAME) { read_caps(&storage)? } else { None };
         let checkpointed = recovery_point;
         let recovery_point = recovery_point.min(caps.map_or(Offset::MAX, |caps| caps.recovery_point));
         let entries = finish_swaps(&storage, entries, recovery_point)?;
@@ -176,7 +177,6 @@ impl Log {
         let adopted_now = stored_id.is_none();
         let topic_id = adopt_topic_id(&storage, stored_id, topic_id)?;
         let stored_epochs = EpochFile::new(&storage.directory).read(&*storage.fs)?;
-        let epochs = stored_epochs.as_ref();
         let loader = SegmentLoader {
             storage: &storage,
             config: &config,
@@ -184,15 +184,15 @@ impl Log {
             recovery_point,
             checkpointed,
             now,
-            epochs,
+            epochs: stored_epochs.as_ref(),
             checked,
+            keeps_corrupt,
         };
         let mut loaded = loader.load(&files)?;
         loaded.recovery.converted_segments = converted;
         let has_none = loaded.segments.is_empty();
         if has_none {
-            // A crash interrupted a reset of the log. The checkpoint files still describe the old
-            // one.
+            // A crash interrupted a reset of the log. The checkpoint files still describe the old one.
             write_caps(&storage, Caps::default())?;
             caps = Some(Caps::default());
             loaded.segments.push(Segment::create(&storage, 0, now, &config)?);

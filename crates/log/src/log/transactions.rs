@@ -287,6 +287,10 @@ impl Log {
     /// batch is gone. If nothing is left, compaction has removed the marker, too, and the
     /// transaction is over.
     fn correct_open_transactions(&mut self, snapshot_at: Offset) -> Result<(), StorageError> {
+        if self.incomplete_segments().next().is_some() {
+            // The first batch may be among the lost ones.
+            return Ok(());
+        }
         for (first_offset, producer_id) in self.producers.open_before(snapshot_at) {
             let first_left = self.first_batch_of(producer_id, first_offset)?;
             if first_left != Some(first_offset) {
@@ -302,7 +306,7 @@ impl Log {
         for segment in &self.segments[first..] {
             let path = segment.path(&self.storage);
             let file = segment.reader(&self.storage)?;
-            let start = segment.floor_position(&self.storage, from)?;
+            let start = segment.checked_floor_position(&self.storage, from)?;
             let mut scanner = BatchScanner::new(&*file, &path, start, segment.size, LOOKUP_BLOCK_BYTES);
             while let Scanned::Batch(header) = scanner.header()? {
                 if header.base_offset >= from && header.producer_id == producer_id {
@@ -315,7 +319,7 @@ impl Log {
     }
 
     /// Writes the rebuilt aborted transactions of a sealed segment, and the snapshot at its end.
-    fn seal_found_transactions(&mut self, i: usize, end: Offset) -> Result<(), StorageError> {
+    pub(super) fn seal_found_transactions(&mut self, i: usize, end: Offset) -> Result<(), StorageError> {
         let segment = &mut self.segments[i];
         let base_offset = segment.base_offset;
         if segment.transactions.pending() > 0 {
@@ -348,11 +352,11 @@ impl Log {
 
     /// Applies the batches of one segment to the producer state. Returns the aborted transactions
     /// that end there.
-    fn replay_segment(&mut self, i: usize, from: Offset) -> Result<Vec<AbortedTransaction>, StorageError> {
+    pub(super) fn replay_segment(&mut self, i: usize, from: Offset) -> Result<Vec<AbortedTransaction>, StorageError> {
         let segment = &self.segments[i];
         let path = segment.path(&self.storage);
         let file = segment.reader(&self.storage)?;
-        let start = segment.floor_position(&self.storage, from)?;
+        let start = segment.checked_floor_position(&self.storage, from)?;
         let mut scanner = BatchScanner::new(&*file, &path, start, segment.size, 4 * LOOKUP_BLOCK_BYTES);
         let mut aborted = Vec::new();
         while let Scanned::Batch(header) = scanner.header()? {

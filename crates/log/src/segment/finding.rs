@@ -38,6 +38,14 @@ impl Segment {
         Ok(self.floor(storage, offset)?.map_or(0, |(position, _)| position))
     }
 
+    /// Like [`Segment::floor_position`], but uses an index entry only if its batch confirms it.
+    pub(crate) fn checked_floor_position(&self, storage: &LogStorage, offset: Offset) -> Result<u64, StorageError> {
+        let Some((position, last_offset)) = self.floor(storage, offset)? else { return Ok(0) };
+        let (file, path) = (self.reader(storage)?, self.path(storage));
+        let mut scanner = BatchScanner::new(&*file, &path, position, self.size, LOOKUP_BLOCK_BYTES);
+        Ok(scanner.seek_indexed(last_offset)?.map_or(0, |_| position))
+    }
+
     /// The index entry at or below `offset`: position and last offset of its batch.
     fn floor(&self, storage: &LogStorage, offset: Offset) -> Result<Option<(u64, Offset)>, StorageError> {
         let entry = self.offset_index.floor(storage, self.base_offset, offset - self.base_offset)?;

@@ -3,12 +3,15 @@ mod deferring;
 mod finding;
 mod loading;
 mod pending;
+mod rebuilding;
+mod scrubbing;
 
 use cursors::ReadCursors;
 pub(crate) use deferring::Deferral;
 pub(crate) use finding::{FindError, FoundBatch};
 pub(crate) use pending::DueWrites;
 use pending::{PendingWrites, SegmentReader};
+pub(crate) use scrubbing::ScrubbedFiles;
 
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -59,6 +62,8 @@ pub(crate) struct Segment {
     pub(crate) is_without_producers: bool,
     /// Whether the next segment begins after a gap that Kafka's compaction has left.
     pub(crate) is_before_gap: bool,
+    /// Whether opening the log found corrupt or missing batches, which a repair has to fetch.
+    pub(crate) is_incomplete: bool,
     bytes_since_index_entry: u64,
     /// The largest timestamp, or -1 if there is none.
     pub(crate) max_timestamp: i64,
@@ -90,6 +95,7 @@ impl Segment {
             needs_transaction_index: false,
             is_without_producers: false,
             is_before_gap: false,
+            is_incomplete: false,
             bytes_since_index_entry: 0,
             max_timestamp: NO_TIMESTAMP,
             offset_of_max_timestamp: base_offset,
@@ -331,7 +337,11 @@ impl Segment {
         self.size = position;
         (self.synced_size, self.journalled_size) = (position, 0);
         let base_offset = self.base_offset;
-        self.transactions.truncate(storage, base_offset, offset)?;
+        match self.transactions.truncate(storage, base_offset, offset) {
+            // The log restores its producers next, which rebuilds the index.
+            Err(error) if error.is_damage() => self.discard_transaction_index(storage)?,
+            truncated => truncated?,
+        }
         let keep = |relative: u32| base_offset + i64::from(relative) < offset;
         self.offset_index.truncate(storage, base_offset, |entry| keep(entry.relative_offset))?;
         self.time_index.truncate(storage, base_offset, |entry| keep(entry.relative_offset))?;
@@ -344,7 +354,7 @@ impl Segment {
         // The time index may now end before the offset index does, because its entry pointed after
         // the cut. So the scan starts at the batch of the last remaining timestamp.
         let from = match self.time_index.last() {
-            Some(time) => self.floor_position(storage, base_offset + i64::from(time.relative_offset))?,
+            Some(time) => self.checked_floor_position(storage, base_offset + i64::from(time.relative_offset))?,
             None => 0,
         };
         self.offset_index.truncate(storage, base_offset, |entry| u64::from(entry.position) <= from)?;

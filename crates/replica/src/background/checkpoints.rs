@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use raftsman_log::dir::DirectoryError;
@@ -14,6 +15,7 @@ use crate::partition::core::{Core, Directory};
 
 /// The pause between two early checkpoints, for each replica of the broker.
 const PAUSE_PER_REPLICA: Duration = Duration::from_micros(100);
+const FAILURE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Writes checkpoints before their interval is over, because replicas have got their first records.
 /// A checkpoint visits all replicas, so the more there are, the rarer it is.
@@ -49,9 +51,79 @@ impl EarlyCheckpoints {
 /// Writes the checkpoint files of these directories. Returns the number of replicas visited.
 pub(crate) fn checkpoint_directories(inner: &Replicas, directories: &[Arc<Directory>]) -> usize {
     let _exclusive = inner.checkpointing.lock();
-    let replicas = inner.replicas_and_copies();
-    directories.iter().for_each(|directory| write_checkpoints(directory, &replicas, &inner.core));
+    let replicas: Arc<[Arc<Partition>]> = inner.replicas_and_copies().into();
+    directories.iter().for_each(|directory| write_in(inner, directory, &replicas, write_checkpoints));
     replicas.len()
+}
+
+/// Checkpoints only the log start offsets of these replicas, so that DeleteRecords does not visit
+/// all others.
+pub(crate) fn checkpoint_log_starts(inner: &Replicas, replicas: Vec<Arc<Partition>>) {
+    if replicas.is_empty() {
+        return;
+    }
+    let _exclusive = inner.checkpointing.lock();
+    let mut by_directory = vec![Vec::new(); inner.directories.len()];
+    for replica in replicas {
+        let directory = replica.directory();
+        if let Some(index) = inner.directories.iter().position(|known| Arc::ptr_eq(known, directory)) {
+            by_directory[index].push(Arc::clone(&replica));
+        }
+    }
+    for (directory, replicas) in inner.directories.iter().zip(by_directory).filter(|(_, it)| !it.is_empty()) {
+        write_in(inner, directory, &replicas.into(), write_log_starts);
+    }
+}
+
+type WriteFiles = fn(&Arc<Directory>, &[Arc<Partition>], &Core);
+
+fn write_in(inner: &Replicas, directory: &Arc<Directory>, replicas: &Arc<[Arc<Partition>]>, write: WriteFiles) {
+    let may_outlive_disk = inner.directories.len() > 1 && inner.drivers.has_threads();
+    if !may_outlive_disk || write_on_other_thread(directory, replicas, &inner.core, write).is_err() {
+        write(directory, replicas, &inner.core);
+    }
+}
+
+/// Waits until the checkpoint files are written or the directory has failed, so that a hung disk does
+/// not block the caller's work for the other directories forever.
+///
+/// # Errors
+/// No thread could be started, and nothing was written.
+fn write_on_other_thread(
+    directory: &Arc<Directory>,
+    replicas: &Arc<[Arc<Partition>]>,
+    core: &Arc<Core>,
+    write: WriteFiles,
+) -> std::io::Result<()> {
+    let (running, ended) = mpsc::channel::<()>();
+    let shared = (Arc::clone(directory), Arc::clone(replicas), Arc::clone(core));
+    std::thread::Builder::new().name("checkpoint".to_owned()).spawn(move || {
+        write(&shared.0, &shared.1, &shared.2);
+        drop(shared);
+        drop(running);
+    })?;
+    directory.disk.set_checkpoint_since(Some(core.now()));
+    while ended.recv_timeout(FAILURE_CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) && !directory.is_offline() {}
+    directory.disk.set_checkpoint_since(None);
+    Ok(())
+}
+
+/// Whether a checkpoint file that this process wrote is missing or corrupt. The next checkpoint then
+/// writes all of them.
+pub(crate) fn find_corrupt_checkpoints(directory: &Arc<Directory>, core: &Core) -> bool {
+    let mut last = directory.checkpointed.lock();
+    if last.is_none() || directory.is_offline() {
+        return false;
+    }
+    match directory.files.has_intact_checkpoints() {
+        Ok(true) => {}
+        Ok(false) => {
+            tracing::warn!(directory = %directory.path.display(), "rewriting a missing or corrupt checkpoint file");
+            *last = None;
+        }
+        Err(error) => directory.write_failed(core, &error),
+    }
+    last.is_none()
 }
 
 /// Writes the checkpoint files of a directory, if its replicas' offsets have changed.
@@ -96,6 +168,35 @@ pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Part
     for (replica, checkpoint) in checkpoints {
         replica.checkpointed(checkpoint);
     }
+}
+
+/// Changes these replicas' entries in `log-start-offset-checkpoint`, and keeps the others as they
+/// were last written.
+fn write_log_starts(directory: &Arc<Directory>, replicas: &[Arc<Partition>], core: &Core) {
+    let mut starts = Vec::new();
+    for replica in replicas {
+        match replica.start_to_checkpoint(directory) {
+            Some(start) => starts.push((replica, start)),
+            None => replica.directory().queue_checkpoint(core),
+        }
+    }
+    if starts.is_empty() || directory.is_offline() {
+        return;
+    }
+    let mut last = directory.checkpointed.lock();
+    let Some(offsets) = &mut *last else { return directory.queue_checkpoint(core) };
+    for (replica, (start, _)) in &starts {
+        let name = TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition };
+        offsets.log_starts.insert(name, *start);
+    }
+    if let Err(error) = directory.files.write_log_start_offsets(&offsets.log_starts) {
+        // The next interval writes all files.
+        *last = None;
+        core.activity.note();
+        return directory.write_failed(core, &error);
+    }
+    drop(last);
+    starts.into_iter().for_each(|(replica, start)| replica.start_checkpointed(directory, start));
 }
 
 /// Writes the files whose content has changed.

@@ -1,5 +1,6 @@
 //! Periodic work. One thread does it, which sleeps while nothing is due.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -8,7 +9,9 @@ use raftsman_replication::FollowerConfirmation;
 use raftsman_types::MonotonicTime;
 
 use crate::ReplicaManager;
-use crate::background::checkpoints::{EarlyCheckpoints, checkpoint_directories};
+use crate::background::checkpoints::{
+    EarlyCheckpoints, checkpoint_directories, checkpoint_log_starts, find_corrupt_checkpoints,
+};
 use crate::manager::Replicas;
 use crate::partition::core::{Core, FetchStream, HousekeepingWork};
 
@@ -67,6 +70,11 @@ impl Housekeeping {
                     partition.go_offline();
                 }
             }
+            if directory.may_block_threads.load(Ordering::Acquire) {
+                // This thread runs and has had the lock of each replica. That leaves the metadata publisher.
+                drop(inner.publishing.lock());
+                directory.may_block_threads.store(false, Ordering::Release);
+            }
         }
         if !work.send_streams.is_empty() {
             core.followers.share_appends();
@@ -83,6 +91,7 @@ impl Housekeeping {
         if !work.checkpoints.is_empty() {
             checkpoint_directories(inner, &work.checkpoints);
         }
+        checkpoint_log_starts(inner, work.log_starts);
         work.first_flushes.into_iter().for_each(|directory| self.early_checkpoints.request(directory));
         self.early_checkpoints.write_due(inner);
         let now = core.now();
@@ -105,6 +114,8 @@ impl Housekeeping {
             for partition in inner.replicas() {
                 partition.apply_retention();
             }
+            let corrupt = inner.directories.iter().filter(|directory| find_corrupt_checkpoints(directory, core));
+            corrupt.for_each(|directory| directory.queue_checkpoint(core));
         }
         if self.copy_at.is_some_and(|copy_at| now >= copy_at) {
             self.copy_at = next_copy(core);

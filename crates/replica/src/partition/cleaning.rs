@@ -104,7 +104,7 @@ impl CompactionRun {
 impl Partition {
     /// How dirty the log is, from 0 to 1, if it should be compacted now.
     pub fn compaction_due(&self) -> Option<f64> {
-        if !self.settings.read().log.compact {
+        if !self.settings.read().log.compact || self.core.findings.has_any(self.at) {
             return None;
         }
         let state = self.state.lock();
@@ -169,6 +169,7 @@ impl Partition {
         {
             state.swaps += 1;
             drop(state);
+            self.remove_deleted_files();
             // The new names of the files have to be synced, too.
             self.queue_flush();
             return Ok(());
@@ -195,7 +196,9 @@ impl Partition {
     /// disk failed. Otherwise the log is as good as before.
     fn compaction_failed(&self, error: &CompactionError) {
         match error {
-            CompactionError::Damaged { .. } => tracing::error!(partition = %self.name(), "{error}"),
+            CompactionError::Damaged { path, offset, .. } => {
+                self.report_corruption(raftsman_log::segment_base_offset(path).unwrap_or(*offset), &error.to_string());
+            }
             CompactionError::Storage(error) if error.is_out_of_files() => {
                 self.directory().out_of_files(&self.core, error)
             }
@@ -203,7 +206,7 @@ impl Partition {
                 tracing::warn!(partition = %self.name(), "cannot compact the log while the disk is full: {error}");
             }
             CompactionError::Storage(error) if error.is_damage() => {
-                tracing::error!(partition = %self.name(), "cannot compact the log: {error}");
+                self.report_corrupt_index(error);
             }
             // The topic was deleted.
             CompactionError::Storage(error) if error.source.kind() == ErrorKind::NotFound => {}
@@ -219,7 +222,7 @@ impl Partition {
     /// later.
     fn handle_log_error(&self, error: LogError) -> CompactionError {
         match error {
-            LogError::Storage(error) if error.is_transient() => CompactionError::Storage(error),
+            LogError::Storage(error) if error.is_transient() || error.is_damage() => CompactionError::Storage(error),
             error => {
                 self.directory().fail(&self.core, &error);
                 CompactionError::Superseded

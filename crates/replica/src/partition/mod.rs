@@ -26,6 +26,8 @@ mod mirroring;
 mod moving;
 mod reading;
 pub(crate) mod remote;
+mod repairing;
+mod scrubbing;
 mod sending;
 mod serving;
 
@@ -49,6 +51,8 @@ pub use self::inspection::{LeaderInspection, ReplicaDescription, ReplicaInspecti
 use self::moving::HeldFlushes;
 pub(crate) use self::moving::{CopyError, CopyRead, LogVersion};
 use self::remote::{CopierSlot, RemoteState};
+pub use self::scrubbing::LogExtent;
+pub(crate) use self::scrubbing::ScrubError;
 
 use crate::activity::WatchedMutex;
 use crate::incidents::Incident;
@@ -73,6 +77,8 @@ pub(crate) struct Partition {
     commits: Mutex<CommitWaiters>,
     flush_queued: AtomicBool,
     housekeeping_queued: AtomicBool,
+    /// Set by a read that may hold the lock. The next periodic visit rebuilds the index.
+    has_corrupt_index: AtomicBool,
     copier: CopierSlot,
 }
 
@@ -109,6 +115,8 @@ struct ReplicaState {
     /// Set while this replica is copied to another log directory. Compaction waits then: it could
     /// remove the deletion of a record that the copy already has.
     is_copied: bool,
+    /// Set while this follower leaves the ISR, to be replaced because it is corrupt.
+    is_withdrawn: bool,
     /// Set while the copy is about to take over.
     held_flushes: Option<HeldFlushes>,
     remote: RemoteState,
@@ -153,6 +161,11 @@ impl Partition {
         if core.config.journal_bytes > 0 {
             log.set_journal(Arc::clone(directory.files.journal()), at);
         }
+        for base_offset in log.incomplete_segments().filter(|_| is_named) {
+            let cause = format!("{}/{base_offset:020}.log has corrupt or missing batches", log.directory().display());
+            tracing::error!("{cause}");
+            core.findings.report((at, base_offset), &topic, &cause);
+        }
         let traffic = core.metrics.topic(&topic);
         let activity = core.activity.clone();
         Arc::new(Partition {
@@ -183,6 +196,7 @@ impl Partition {
                     epoch_request: None,
                     batches: KnownBatches::default(),
                     is_copied: false,
+                    is_withdrawn: false,
                     held_flushes: None,
                     remote: RemoteState::default(),
                 },
@@ -191,6 +205,7 @@ impl Partition {
             commits: Mutex::default(),
             flush_queued: AtomicBool::new(false),
             housekeeping_queued: AtomicBool::new(false),
+            has_corrupt_index: AtomicBool::new(false),
             copier: CopierSlot::default(),
         })
     }

@@ -189,26 +189,22 @@ impl Partition {
 
     /// Converts a failed read to the client's error. A failed read takes the directory offline, as
     /// a failed write does, because the replica cannot be trusted. A damaged batch says nothing
-    /// about other batches, so only its reader gets an error. Too many open files say nothing about
+    /// about other batches, so only its segment is repaired. Too many open files say nothing about
     /// the disk.
     pub(super) fn read_failed(&self, error: &ReadError) -> FetchError {
+        if let Some(base_offset) = error.corrupt_segment() {
+            return self.corrupt_read(base_offset, error);
+        }
         match error {
             ReadError::OutOfRange { start, end, .. } => FetchError::OffsetOutOfRange { start: *start, end: *end },
-            ReadError::Damaged { .. } => {
-                tracing::error!(
-                    partition = %self.name(),
-                    "a batch is corrupt; to copy the replica again, stop the broker, move the partition's directory \
-                     away and start it: {error}"
-                );
-                FetchError::Damaged
-            }
+            ReadError::Damaged { .. } => FetchError::Damaged,
             ReadError::Storage(error) if error.is_out_of_files() => {
                 self.directory().out_of_files(&self.core, error);
                 FetchError::TooManyOpenFiles
             }
             ReadError::Storage(error) if error.is_damage() => {
-                tracing::error!(partition = %self.name(), "a file of the log is corrupt: {error}");
-                FetchError::Damaged
+                self.report_corrupt_index(error);
+                FetchError::Storage
             }
             ReadError::Storage(_) => {
                 self.directory().fail(&self.core, error);

@@ -10,7 +10,7 @@ use raftsman_log::dir::{CleanShutdown, DirectoryError, KeptPartition, LogDirecto
 use raftsman_log::{FlushTicket, LogError};
 use raftsman_types::{BrokerEpoch, Offset, TopicIdPartition, TopicPartition};
 
-use crate::background::checkpoints::write_checkpoints;
+use crate::background::checkpoints::{find_corrupt_checkpoints, write_checkpoints};
 use crate::bookkeeping::absent::{DamagedReplica, FlushedElsewhere};
 use crate::disk::log_memory::LogMemory;
 use crate::manager::Replicas;
@@ -215,6 +215,7 @@ impl OpenedDirectory {
                 None => directory.retired.add(path, core.now()),
             }
         }
+        directory.quarantine.load(&directory.files)?;
         directory.check_space();
         let progress = OpeningProgress::begin(found.len(), began);
         let settings = Arc::new(TopicSettings::without_policy(&core.config));
@@ -342,6 +343,7 @@ pub(crate) fn close(inner: &Replicas) -> bool {
                 false
             }
         };
+        find_corrupt_checkpoints(directory, &inner.core);
         write_checkpoints(directory, &replicas, &inner.core);
         let mark = CleanShutdown { broker_epoch: inner.core.broker_epoch() };
         let clean = closed

@@ -266,7 +266,8 @@ fn an_unreadable_directory_is_offline_and_prevents_the_start_if_it_is_the_only_o
     assert!(node.0.shutdown());
     drop(node);
     let checkpoint = rig.path("b").join("recovery-point-offset-checkpoint");
-    std::fs::write(&checkpoint, "no checkpoint").unwrap();
+    std::fs::remove_file(&checkpoint).unwrap();
+    std::fs::create_dir(&checkpoint).unwrap();
     let node = rig.start(&["a", "b"]);
     assert_eq!((node.0.directory_ids(), node.0.offline_directories()), (vec![A], 1));
     assert_eq!((node.append(0), node.append(2)), (Ok(0), Err(AppendError::Storage)));

@@ -100,6 +100,20 @@ fn a_replica_damaged_below_the_flushed_offset_is_reported_and_copied_again() {
 }
 
 #[test]
+fn a_corrupt_checkpoint_is_rewritten_while_the_broker_runs() {
+    let cluster = Cluster::configured(1, 1, |config| {
+        (config.checkpoint_interval, config.retention_check_interval) =
+            (Duration::from_millis(20), Duration::from_millis(20));
+    });
+    cluster.produce(1, Acks::All, &["a"]).unwrap();
+    let checkpoint = cluster.path(1).join("recovery-point-offset-checkpoint");
+    let is_written = || std::fs::read_to_string(&checkpoint).is_ok_and(|text| text.contains("orders 0 1"));
+    await_condition("the recovery point is written", is_written);
+    std::fs::write(&checkpoint, "corrupt").unwrap();
+    await_condition("the recovery point is written again", is_written);
+}
+
+#[test]
 fn a_damaged_replica_that_the_isr_contains_is_not_changed() {
     let mut cluster = Cluster::configured(1, 1, |config| config.checkpoint_interval = Duration::from_millis(20));
     cluster.produce(1, Acks::All, &["a"]).unwrap();

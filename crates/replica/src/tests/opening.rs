@@ -201,8 +201,8 @@ fn directories_are_opened_in_parallel_and_a_failed_one_does_not_affect_the_other
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let fs = MemoryFs::new();
     let files = four_directories(&fs);
-    let checkpoint = Path::new("/data/b/recovery-point-offset-checkpoint");
-    fs.open(checkpoint, OpenMode::Truncate).unwrap().write_all_at(b"no checkpoint", 0).unwrap();
+    let properties = Path::new("/data/b/meta.properties");
+    fs.open(properties, OpenMode::Truncate).unwrap().write_all_at(b"no properties", 0).unwrap();
 
     // With one thread for each directory, none has to wait for another.
     let config = ReplicaConfig { recovery_threads: 1, ..ReplicaConfig::new(BrokerId(1)) };

@@ -165,7 +165,9 @@ fn a_sequential_reader_needs_no_index_but_still_detects_corruption() {
     rig.restart();
     let next = |from| rig.log.read(from, 1, Offset::MAX, true).map(|data| data.next_offset);
     assert_eq!((next(30).unwrap(), next(60).unwrap()), (33, 63));
+    // Without the index, a new reader starts at the first batch, whose header is corrupt now.
     rig.replace("00000000000000000000.index", &[]);
+    rig.file("00000000000000000000.log").write_all_at(&[0; 20], 0).unwrap();
     assert!(next(45).is_err(), "a new reader needs the index");
     assert_eq!([33, 63, 36, 66].map(|from| next(from).unwrap()), [36, 66, 39, 69]);
     let mut content = rig.content("00000000000000000000.log");

@@ -37,6 +37,15 @@ pub fn flush_and_checkpoint(log: &mut Log) {
 
 /// One compaction pass, as a cleaner thread runs it.
 pub fn pass(log: &mut Log, limits: CompactionLimits, now: WallTime) -> Result<Option<CompactionStats>, String> {
+    pass_with(log, limits, now, |_| ())
+}
+
+pub fn pass_with(
+    log: &mut Log,
+    limits: CompactionLimits,
+    now: WallTime,
+    mut after_swap: impl FnMut(&mut Log),
+) -> Result<Option<CompactionStats>, String> {
     let high_watermark = log.log_end_offset();
     let begun = log.begin_compaction(high_watermark, limits, now).map_err(|error| error.to_string())?;
     let Some(mut compaction) = begun else { return Ok(None) };
@@ -49,6 +58,7 @@ pub fn pass(log: &mut Log, limits: CompactionLimits, now: WallTime) -> Result<Op
         if !log.swap(group, now).map_err(|error| error.to_string())? {
             return Err("refused".to_owned());
         }
+        after_swap(log);
     }
     log.compaction_finished(&compaction);
     Ok(Some(compaction.stats()))

@@ -60,18 +60,30 @@ fn checkpoints_are_kafkas_and_survive() {
     let path = Path::new("/data/recovery-point-offset-checkpoint");
     let mut text = [0; 100];
     let length = fs.open(path, OpenMode::Read).expect("there").read_at(&mut text, 0).expect("read");
-    assert_eq!(String::from_utf8_lossy(&text[..length]), "0\n3\na 0 5\na 11 7\nb.c-d 1 1099511627776\n");
+    let text = String::from_utf8_lossy(&text[..length]);
+    assert!(text.starts_with("0\n4\na 0 5\na 11 7\nb.c-d 1 1099511627776\n__checksum -1 -"), "{text}");
 }
 
 #[test]
-fn invalid_checkpoints_are_reported() {
+fn a_corrupt_checkpoint_never_yields_a_wrong_offset() {
     let fs = MemoryFs::new();
     let dir = directory(&fs);
-    for broken in ["\n", "1\n0\n", "0\nx\n", "0\n2\na 0 5\n", "0\n1\na 0\n", "0\n1\na b 5\n", "\u{0}\u{0}\u{0}"] {
-        put(&fs, "/data/replication-offset-checkpoint", broken.as_bytes());
-        let error = dir.read_high_watermarks().expect_err(broken);
-        assert!(matches!(error, DirectoryError::Log(LogError::MalformedFile { .. })), "{broken:?}: {error}");
-        assert!(error.to_string().contains("replication-offset-checkpoint"), "{error}");
+    let (path, offsets) = ("/data/log-start-offset-checkpoint", BTreeMap::from([(partition("a", 0), 15)]));
+    put(&fs, path, b"0\n1\na 0 15\n");
+    assert_eq!(dir.read_log_start_offsets().expect("read"), offsets, "Kafka's file has no checksum");
+    dir.write_log_start_offsets(&offsets).expect("written");
+    let mut bytes = vec![0; 100];
+    let length = fs.open(Path::new(path), OpenMode::Read).expect("there").read_at(&mut bytes, 0).expect("read");
+    for bit in 0..length * 8 {
+        let mut flipped = bytes[..length].to_vec();
+        flipped[bit / 8] ^= 1 << (bit % 8);
+        for content in [&flipped[..], &bytes[..bit / 8]] {
+            put(&fs, path, content);
+            // A corrupt checksum entry may pass for another topic's.
+            let mut read = dir.read_log_start_offsets().expect("read");
+            read.retain(|at, _| &*at.topic != "__checksum");
+            assert!(read.is_empty() || read == offsets, "bit {bit}: {read:?}");
+        }
     }
 }
 

@@ -359,7 +359,7 @@ fn a_damaged_frame_before_a_good_one_is_not_taken_for_the_end() {
     let file = world.fs.open(&path, OpenMode::ReadWrite).expect("it exists");
     file.write_all_at(&[flipped], position as u64).expect("written");
     let error = replay(&world.fs).expect_err("it is damaged").to_string();
-    assert!(error.contains("corrupt at byte 4096") && error.contains("raftsman-journal-*"), "{error}");
+    assert!(error.contains("corrupt at byte 4096") && error.matches("mv '").count() == 2, "{error}");
     assert!(!has_known_version(&world.fs) && journal_files(&world.fs).len() == 2);
 }
 

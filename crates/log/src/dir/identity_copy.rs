@@ -1,0 +1,85 @@
+//! A copy of `meta.properties` with a checksum. It reveals corruption that leaves the file readable,
+//! and gives the operator the content to restore.
+//!
+//! The file is never restored automatically, because operators also edit and remove it on purpose.
+
+use std::path::Path;
+
+use raftsman_records::crc32c;
+
+use super::meta_properties::parse;
+use super::{DirectoryError, LogDirectory, MetaProperties};
+use crate::atomic_file::{read_small, write_renamed};
+use crate::error::StorageError;
+use crate::fs::FileSystem;
+use crate::journal::Journal;
+use crate::meta_file::{self, with_mark};
+
+pub(super) const NAME: &str = "raftsman-identity";
+
+fn checksum_of(text: &str) -> String {
+    format!("{:08x}", crc32c(text.as_bytes()))
+}
+
+/// Whether an id is lost, truncated or extended, or has changed in one character. A deliberate change
+/// replaces the whole id.
+fn is_corrupted(original: Option<String>, found: Option<String>) -> bool {
+    match (original, found) {
+        (Some(original), Some(found)) => {
+            original != found && original.bytes().zip(found.bytes()).filter(|(a, b)| a != b).count() <= 1
+        }
+        (original, _) => original.is_some(),
+    }
+}
+
+fn quoted(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
+
+impl MetaProperties {
+    /// Updates the copy. It is not synced, because a torn copy is only written again.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn write_copy(&self, fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
+        let (path, text) = (directory.join(NAME), self.to_text());
+        let content = format!("{}\n{text}", checksum_of(&text)).into_bytes();
+        if read_small(fs, &path)?.as_ref() == Some(&content) {
+            return Ok(());
+        }
+        write_renamed(fs, &path, &content, false)
+    }
+
+    /// Whether these properties look like a corrupt version of `original`.
+    pub fn is_corruption_of(&self, original: &MetaProperties) -> bool {
+        let directory_id = |it: &MetaProperties| it.directory_id.map(|id| id.to_string());
+        // A directory that was formatted again has a new id, and may have no cluster id yet.
+        let is_same_directory = self.directory_id == original.directory_id;
+        is_corrupted(directory_id(original), directory_id(self))
+            || (is_same_directory && is_corrupted(original.cluster_id.clone(), self.cluster_id.clone()))
+    }
+}
+
+impl LogDirectory {
+    /// The copy of `meta.properties`; `None` if it is missing or corrupt.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn read_identity_copy(&self) -> Result<Option<MetaProperties>, DirectoryError> {
+        let bytes = read_small(&*self.fs, &self.path.join(NAME))?.unwrap_or_default();
+        let content = String::from_utf8_lossy(&bytes);
+        let intact = content.split_once('\n').filter(|(checksum, text)| *checksum == checksum_of(text));
+        Ok(intact.and_then(|(_, text)| parse(text).ok()))
+    }
+
+    /// The shell command that writes these properties to `meta.properties`.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn command_to_restore(&self, properties: &MetaProperties) -> Result<String, DirectoryError> {
+        let text = with_mark(&properties.to_text(), Journal::exists_in(&*self.fs, &self.path)?);
+        let lines: Vec<String> = text.lines().map(quoted).collect();
+        let path = self.path.join(meta_file::NAME);
+        Ok(format!("printf '%s\\n' {} > {}", lines.join(" "), quoted(&path.to_string_lossy())))
+    }
+}

@@ -1,0 +1,152 @@
+//! Rebuilds the files of an open log that are derived from its batches or from its state in memory.
+
+use raftsman_records::BatchError;
+use raftsman_types::{Offset, TopicId};
+
+use super::Log;
+use super::partition_files::{
+    list_snapshots, load_snapshot, read_snapshot, read_topic_id, topic_id_path, write_topic_id,
+};
+use crate::atomic_file::remove_if_there;
+use crate::epoch_cache::{EpochCache, EpochEntry};
+use crate::error::{LogError, ReadError, StorageError};
+use crate::index::TransactionIndex;
+
+impl Log {
+    /// Rebuilds the indexes of the segment with this base offset, if there is one. The next flush
+    /// makes them durable.
+    ///
+    /// # Errors
+    /// `Damaged` if the batches are corrupt, or storage. The log stays online.
+    pub fn rebuild_indexes(&mut self, base_offset: Offset) -> Result<(), ReadError> {
+        self.check_online()?;
+        let Ok(i) = self.segments.binary_search_by_key(&base_offset, |segment| segment.base_offset) else {
+            return Ok(());
+        };
+        self.check_segment(i)?;
+        let is_sealed = i + 1 < self.segments.len();
+        let segment = &mut self.segments[i];
+        segment.reindex(&self.storage, self.config.index_interval_bytes)?;
+        if is_sealed {
+            segment.seal(&self.storage, false)?;
+            self.unsynced_side_files.extend(segment.index_paths(&self.storage));
+            self.names_changed += 1;
+        }
+        tracing::warn!(segment = %segment.path(&self.storage).display(), "rebuilt the indexes of a segment");
+        if self.has_corrupt_transaction_index(i)? {
+            self.rebuild_transactions(i)?;
+        }
+        Ok(())
+    }
+
+    /// Rewrites the topic id, the leader epochs, the indexes of aborted transactions and the producer
+    /// snapshots where they are missing or corrupt. Returns how many were. The next flush makes them
+    /// durable.
+    ///
+    /// # Errors
+    /// `Damaged` if the batches that a file is derived from are corrupt, or storage.
+    pub fn restore_side_files(&mut self) -> Result<usize, ReadError> {
+        self.check_online()?;
+        let mut restored = usize::from(self.restore_topic_id()?) + usize::from(self.restore_epoch_file()?);
+        // A log from Kafka may lack many snapshots, and each costs a read of its segment.
+        let mut may_rebuild_snapshot = true;
+        for i in 0..self.segments.len() {
+            let lacks_snapshot = may_rebuild_snapshot && self.lacks_snapshot_after(i)?;
+            if lacks_snapshot || self.has_corrupt_transaction_index(i)? {
+                self.rebuild_transactions(i)?;
+                may_rebuild_snapshot &= !lacks_snapshot;
+                restored += 1;
+            }
+        }
+        Ok(restored)
+    }
+
+    fn restore_topic_id(&mut self) -> Result<bool, StorageError> {
+        match read_topic_id(&*self.storage.fs, &self.storage.directory) {
+            Err(LogError::Storage(error)) => return Err(error),
+            Ok(stored) if stored.unwrap_or(TopicId::ZERO) == self.topic_id => return Ok(false),
+            _ => write_topic_id(&self.storage, self.topic_id)?,
+        }
+        tracing::warn!(log = %self.storage.directory.display(), "rewrote a missing or corrupt partition.metadata");
+        self.unsynced_side_files.push(topic_id_path(&self.storage));
+        self.names_changed += 1;
+        Ok(true)
+    }
+
+    fn restore_epoch_file(&mut self) -> Result<bool, StorageError> {
+        // The next flush replaces the file anyway.
+        if !self.epoch_file.has(self.epoch_version) {
+            return Ok(false);
+        }
+        // An epoch without batches need not be in the file.
+        let with_batches = |epochs: &EpochCache| -> Vec<EpochEntry> {
+            epochs.entries().iter().copied().filter(|entry| entry.start_offset < self.log_end_offset).collect()
+        };
+        let stored = self.epoch_file.read(&*self.storage.fs)?.unwrap_or_default();
+        if with_batches(&stored) == with_batches(&self.epochs) {
+            return Ok(false);
+        }
+        self.epoch_version += 1;
+        self.write_epochs()?;
+        tracing::warn!(log = %self.storage.directory.display(), "rewrote a missing or corrupt leader-epoch-checkpoint");
+        Ok(true)
+    }
+
+    fn check_segment(&mut self, i: usize) -> Result<(), ReadError> {
+        let next_base = self.segments.get(i + 1).map(|next| next.base_offset);
+        let segment = &mut self.segments[i];
+        let end = segment.check_batches(&self.storage, next_base.unwrap_or(self.log_end_offset))?;
+        if segment.is_incomplete {
+            let source = BatchError::Inconsistent { base_offset: end, what: "it is missing" };
+            return Err(ReadError::Damaged { path: segment.path(&self.storage), position: segment.size, source });
+        }
+        segment.is_before_gap = next_base.is_some_and(|next_base| end < next_base);
+        Ok(())
+    }
+
+    fn has_corrupt_transaction_index(&self, i: usize) -> Result<bool, StorageError> {
+        let segment = &self.segments[i];
+        Ok(segment.transactions.intact_content(&self.storage, segment.base_offset)?.is_none())
+    }
+
+    fn lacks_snapshot_after(&self, i: usize) -> Result<bool, StorageError> {
+        match self.segments.get(i + 1).filter(|_| !self.segments[i].is_before_gap) {
+            Some(next) => Ok(read_snapshot(&self.storage, next.base_offset)?.is_none()),
+            None => Ok(false),
+        }
+    }
+
+    /// Replays a segment from the newest snapshot before it. Replaces its index of aborted transactions
+    /// if that is corrupt, and the snapshot at its end.
+    fn rebuild_transactions(&mut self, i: usize) -> Result<(), ReadError> {
+        let snapshot = load_snapshot(&self.storage, &list_snapshots(&self.storage)?, self.segments[i].base_offset)?;
+        let (from, mut producers) = snapshot.unwrap_or((self.segments[0].base_offset, Default::default()));
+        let first = self.segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
+        (first..=i).try_for_each(|replayed| self.check_segment(replayed))?;
+        producers.unreplicated.replicated(self.known_high_watermark());
+        let current = std::mem::replace(&mut self.producers, producers);
+        let rebuilt = self.replay_and_write(first, i, from);
+        self.producers = current;
+        rebuilt?;
+        tracing::warn!(
+            segment = %self.segments[i].path(&self.storage).display(),
+            "rebuilt a missing or corrupt producer snapshot or index of aborted transactions"
+        );
+        Ok(())
+    }
+
+    fn replay_and_write(&mut self, first: usize, i: usize, from: Offset) -> Result<(), StorageError> {
+        let mut aborted = Vec::new();
+        for replayed in first..=i {
+            aborted = self.replay_segment(replayed, from)?;
+        }
+        if self.has_corrupt_transaction_index(i)? {
+            remove_if_there(&*self.storage.fs, &TransactionIndex::path(&self.storage, self.segments[i].base_offset))?;
+            self.segments[i].transactions = TransactionIndex::of(aborted);
+        }
+        match self.segments.get(i + 1) {
+            Some(next) => self.seal_found_transactions(i, next.base_offset),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! Rebuilds the offset index and the time index of a segment that is in use.
+
+use std::ops::ControlFlow;
+
+use raftsman_records::NO_TIMESTAMP;
+use raftsman_types::Offset;
+
+use super::{FindError, Segment, WALK_BLOCK_BYTES};
+use crate::error::StorageError;
+use crate::index::SparseIndex;
+use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, walk};
+use crate::storage::LogStorage;
+
+impl Segment {
+    /// Checks all batches, which end at or before `end`. Returns the offset after the last one.
+    pub(crate) fn check_batches(&self, storage: &LogStorage, end: Offset) -> Result<Offset, FindError> {
+        let (file, path) = (self.reader(storage)?, self.path(storage));
+        let mut scanner = BatchScanner::new(&*file, &path, 0, self.size, WALK_BLOCK_BYTES);
+        let known = KnownBounds { end, end_is_certain: true, ..KnownBounds::from(self.base_offset) };
+        let mut next_offset = self.base_offset;
+        let walked = walk(&mut scanner, known, CheckDepth::Crc, |_, header| {
+            next_offset = header.next_offset();
+            Ok(ControlFlow::Continue(()))
+        })?;
+        match walked.problem {
+            Some(source) => Err(FindError::Damaged { path, position: walked.position, source }),
+            None => Ok(next_offset),
+        }
+    }
+
+    /// Indexes the batches again. They must have been checked. After an error the indexes have fewer
+    /// entries, which only makes lookups slower.
+    pub(crate) fn reindex(&mut self, storage: &LogStorage, index_interval_bytes: u64) -> Result<(), StorageError> {
+        let largest = (self.max_timestamp, self.offset_of_max_timestamp);
+        (self.offset_index, self.time_index) = (SparseIndex::empty(), SparseIndex::empty());
+        (self.max_timestamp, self.index_is_new) = (NO_TIMESTAMP, true);
+        let known = KnownBounds::from(self.base_offset);
+        let walked = self.walk_from(storage, 0, known, CheckDepth::Headers, index_interval_bytes, |_| ());
+        if walked.is_err() {
+            (self.max_timestamp, self.offset_of_max_timestamp) = largest;
+        }
+        walked.map(|_| ())
+    }
+}

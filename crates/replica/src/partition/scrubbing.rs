@@ -1,0 +1,177 @@
+//! Scrubs one segment of a replica, and passes on what it finds: corrupt batches to the repair, and
+//! wrong indexes to their rebuild.
+
+use std::ops::{ControlFlow, Range};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use raftsman_log::{ReadError, ScrubVerdict, StorageError};
+use raftsman_records::BatchHeader;
+use raftsman_types::Offset;
+
+use super::{Availability, Partition, ReplicaState};
+
+/// What a scrub needs to know of a replica's log.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct LogExtent {
+    pub log_start_offset: Offset,
+    pub high_watermark: Offset,
+    pub log_end_offset: Offset,
+    /// The end of the last complete compaction.
+    pub compacted_offset: Offset,
+    /// Whether the topic is compacted, or this log once was.
+    pub is_compacted: bool,
+    pub is_tiered: bool,
+    pub size_bytes: u64,
+}
+
+pub(crate) struct ScrubbedSegment {
+    pub offsets: Range<Offset>,
+    pub is_active: bool,
+    pub has_new_index: bool,
+}
+
+pub(crate) enum ScrubError {
+    /// The repair has been told. The scrub can continue at `next`, if a segment follows.
+    Corrupt {
+        cause: String,
+        next: Option<Offset>,
+    },
+    /// A file could not be read or rebuilt. This is recorded in `Scrubber::failures`.
+    Failed {
+        cause: String,
+        next: Option<Offset>,
+    },
+    /// The log has changed meanwhile, or disk space or file descriptors are lacking.
+    Retry(String),
+    Offline,
+    Stopped,
+}
+
+impl ReplicaState {
+    fn file_version(&self) -> (u64, u64, u64) {
+        (self.log.generation(), self.cuts, self.swaps)
+    }
+}
+
+impl Partition {
+    /// `None` unless the replica is online.
+    pub fn extent(&self) -> Option<LogExtent> {
+        let state = self.state.lock_for_visit();
+        let log = &state.log;
+        (state.availability == Availability::Online).then(|| LogExtent {
+            log_start_offset: log.log_start_offset(),
+            high_watermark: state.high_watermark,
+            log_end_offset: log.log_end_offset(),
+            compacted_offset: log.compacted_upto(),
+            is_compacted: log.config().compact || log.compacted_upto() > 0,
+            is_tiered: log.config().is_tiered,
+            size_bytes: log.size_in_bytes(),
+        })
+    }
+
+    /// Reads the segment that contains `offset`, without the replica's lock.
+    pub fn scrub_segment(
+        self: &Arc<Self>,
+        offset: Offset,
+        visit: &mut dyn FnMut(&BatchHeader) -> ControlFlow<()>,
+    ) -> Result<ScrubbedSegment, ScrubError> {
+        let state = self.state.lock_for_visit();
+        if state.availability != Availability::Online || state.log.offline_error().is_some() {
+            return Err(ScrubError::Offline);
+        }
+        let (scrub, version) = (state.log.begin_scrub(offset), state.file_version());
+        drop(state);
+        let scrub = scrub.map_err(|error| self.scrub_failed(&error, None))?;
+        let mut read_bytes = 0;
+        let verdict = scrub.run(&mut |header| {
+            read_bytes += header.size_in_bytes() as u64;
+            visit(header)
+        });
+        self.core.scrubber.read_bytes.add(read_bytes);
+        let (offsets, is_active) = (scrub.offsets.clone(), scrub.is_active);
+        let next = (!is_active).then_some(offsets.end);
+        let mut scrubbed = ScrubbedSegment { offsets, is_active, has_new_index: false };
+        match verdict {
+            Ok(ScrubVerdict::Intact) => {}
+            Ok(ScrubVerdict::Stopped) => return Err(ScrubError::Stopped),
+            _ if self.has_changed(version, next) => return Err(ScrubError::Retry("its log keeps changing".to_owned())),
+            Ok(ScrubVerdict::WrongIndex(path)) => {
+                tracing::warn!(index = %path.display(), "rebuilding an index that does not match its segment");
+                self.rebuild(next, |state| state.log.rebuild_indexes(scrubbed.offsets.start).map(|()| 1))?;
+                scrubbed.has_new_index = true;
+            }
+            Ok(ScrubVerdict::Corrupt(cause)) => {
+                self.report_corruption(scrubbed.offsets.start, &cause);
+                return Err(ScrubError::Corrupt { cause, next });
+            }
+            Err(error) => return Err(self.scrub_failed(&error, next)),
+        }
+        Ok(scrubbed)
+    }
+
+    /// Checks the files beside the segments, such as snapshots. Returns how many were rebuilt.
+    pub fn scrub_side_files(self: &Arc<Self>) -> Result<usize, ScrubError> {
+        self.rebuild(None, |state| state.log.restore_side_files())
+    }
+
+    /// Schedules the rebuild of an index of aborted transactions. The replica may be locked.
+    pub(super) fn report_corrupt_index(&self, error: &StorageError) {
+        if !self.has_corrupt_index.swap(true, Ordering::AcqRel) {
+            tracing::warn!(partition = %self.name(), "an index will be rebuilt: {error}");
+        }
+        self.core.activity.note();
+    }
+
+    pub(super) fn rebuild_corrupt_index(self: &Arc<Self>) {
+        if self.has_corrupt_index.swap(false, Ordering::AcqRel) {
+            // A failure has been reported, and the next read of the index schedules another attempt.
+            let _ = self.scrub_side_files();
+        }
+    }
+
+    /// Whether the segment that ends at `end` may have been replaced or deleted since `version`.
+    fn has_changed(&self, version: (u64, u64, u64), end: Option<Offset>) -> bool {
+        let state = self.state.lock_for_visit();
+        state.file_version() != version
+            || state.availability != Availability::Online
+            || end.is_some_and(|end| end <= state.log.log_start_offset())
+    }
+
+    fn rebuild(
+        self: &Arc<Self>,
+        next: Option<Offset>,
+        rebuild: impl FnOnce(&mut ReplicaState) -> Result<usize, ReadError>,
+    ) -> Result<usize, ScrubError> {
+        let mut state = self.state.lock_for_visit();
+        if state.availability != Availability::Online {
+            return Err(ScrubError::Offline);
+        }
+        let rebuilt = rebuild(&mut state);
+        drop(state);
+        let files = rebuilt.map_err(|error| match &error {
+            ReadError::Storage(error) => self.scrub_failed(error, next),
+            _ => {
+                self.read_failed(&error);
+                ScrubError::Corrupt { cause: error.to_string(), next }
+            }
+        })?;
+        if files > 0 {
+            self.core.scrubber.rebuilt_files.add(files as u64);
+            self.queue_flush();
+        }
+        Ok(files)
+    }
+
+    /// The directory stays online: a broker would otherwise fail after every restart, because of a
+    /// sector that no client reads.
+    fn scrub_failed(&self, error: &StorageError, next: Option<Offset>) -> ScrubError {
+        if error.is_transient() {
+            return ScrubError::Retry(error.to_string());
+        }
+        let cause = format!("{error}; check the disk, then run raftsman verify --topic {}", self.topic);
+        tracing::error!(partition = %self.name(), "the scrub has failed: {cause}");
+        self.core.scrubber.failures.lock().insert(self.at, cause.clone());
+        ScrubError::Failed { cause, next }
+    }
+}
