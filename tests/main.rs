@@ -3,6 +3,7 @@
 mod chaos;
 mod cluster;
 mod compat;
+mod corruption;
 mod disk_faults;
 mod docker;
 mod ecosystem;

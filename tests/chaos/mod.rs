@@ -6,7 +6,7 @@
 //! [`selection`]. [`operator`] is a model-based test of administrative operations on the same rig.
 
 mod aims;
-mod campaign;
+pub mod campaign;
 mod fault;
 mod kills;
 mod nemesis;
