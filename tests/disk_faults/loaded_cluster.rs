@@ -71,6 +71,11 @@ impl LoadedCluster {
         Tools::at(address.to_string()).wait_for_partitions(&what, TOPIC, |p| is_without(p, node));
     }
 
+    /// What the controllers have logged with all these words.
+    pub fn lines_with(&self, words: &[&str]) -> Vec<String> {
+        self.cluster.nodes.iter().flat_map(|node| node.lines_with(words)).collect()
+    }
+
     /// Waits for enough acks that every partition must have some of them.
     pub fn wait_for_acks(&self) {
         self.load.wait_for_acks(500, PATIENCE);

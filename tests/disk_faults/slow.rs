@@ -6,7 +6,7 @@ use raftsman_testkit::{PATIENCE, wait_until};
 use super::loaded_cluster::{LoadedCluster, TOPIC};
 
 #[test]
-fn a_node_with_a_slow_disk_stays_in_sync_and_leads() {
+fn a_node_with_a_slightly_slow_disk_stays_in_sync_and_leads() {
     let loaded = LoadedCluster::start(|_| {});
     // The preferred leader of partition 0.
     let leader = 1;

@@ -1,3 +1,4 @@
+use raftsman_client::PartitionMetadata;
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
 use raftsman_testkit::{PATIENCE, wait_until, wait_until_some};
 
@@ -58,6 +59,29 @@ fn a_stalled_metadata_log_of_the_active_controller_does_not_block_the_quorum() {
     loaded.disk(controller).repair();
     loaded.create_topic("made-afterwards");
     println!("a stalled controller: a topic took {took:?}; a partition waited for {:?} at the most", loaded.finish());
+}
+
+#[test]
+fn one_hung_disk_of_two_fails_its_directory_and_the_broker_continues() {
+    let mut loaded = LoadedCluster::start(|cluster| {
+        let node = cluster.node(1);
+        let [good, hung] = ["good", "hung"].map(|name| node.directory().join(name).display().to_string());
+        node.set("log.dirs", &format!("{good},{hung}"));
+    });
+    let good = loaded.cluster.node(1).directory().join("good");
+    let is_on_good_disk = |partition: i32| good.join(format!("{TOPIC}-{partition}")).exists();
+    assert!((0..3).any(is_on_good_disk) && !(0..3).all(is_on_good_disk));
+    loaded.disk(1).add_fault(DiskFault::Stalled(DiskCall::Flush, DiskFiles::Under("hung")));
+    loaded.cluster.node(1).wait_for_line(&["the log directory is offline", "its disk hangs", "hung"]);
+    let is_as_expected = |p: &PartitionMetadata| p.isr.contains(&1) == is_on_good_disk(p.index);
+    loaded.tools.wait_for_partitions("the replicas on the good disk to be in sync", TOPIC, is_as_expected);
+    loaded.wait_for_acks();
+    loaded.create_topic("made-meanwhile");
+    loaded.tools.wait_until_in_sync("made-meanwhile", 3);
+
+    loaded.disk(1).repair();
+    loaded.cluster.node(1).restart();
+    println!("a hung disk: a partition waited for {:?} at the most", loaded.finish());
 }
 
 /// Waits until the node that is asked knows another active controller than `before`.

@@ -4,4 +4,5 @@
 mod old_data;
 mod reconfiguration;
 mod seeds;
+mod slow_nodes;
 mod tiering;

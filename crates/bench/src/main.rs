@@ -22,6 +22,7 @@ mod metrics;
 mod plans;
 mod processes;
 mod registry;
+mod repair;
 mod replicas;
 mod report;
 mod rolling;
@@ -29,6 +30,7 @@ mod scaling;
 mod scratch;
 mod security;
 mod setup;
+mod slow_node;
 mod stalls;
 mod startup;
 mod steady;
@@ -57,6 +59,7 @@ const STANDARD: [Standard; 9] = [
     ("temporary", "startup and first use of a three-node test cluster, next to Apache Kafka", temporary::run),
     ("failover", "time from the kill of a leader to the next acknowledgement", failover::run),
     ("stalls", "gaps between acknowledgements under steady load without faults", stalls::run),
+    ("slow-node", "time until a node with a slow disk or CPU is demoted, and the latency afterwards", slow_node::run),
     ("transactions", "rate, latency and failover of transactions, next to Apache Kafka", transactions::run),
     ("scaling", "adding an instance to a Kafka Streams application, next to Apache Kafka", scaling::run),
     ("balance", "latency while a broker joins and another leaves, next to Apache Kafka", balance::run),
@@ -121,6 +124,12 @@ enum Alone {
         threads: usize,
         #[arg(long, default_value_os_t = target())]
         directory: PathBuf,
+    },
+    /// Bytes that the repair of one corrupt batch transfers
+    Repair {
+        /// The size of the replica
+        #[arg(long, default_value_t = 5_000, value_parser = value_parser!(u64).range(5..))]
+        megabytes: u64,
     },
     /// Longest wait of a record while three nodes are restarted in turn
     Rolling {
@@ -189,6 +198,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Log { gigabytes, directory, parts } => log::run(gigabytes, &directory, &parts),
         Alone::Security { parts } => security::run(&parts),
         Alone::Replicas { replicas, threads, directory } => replicas::run(replicas, threads, &directory),
+        Alone::Repair { megabytes } => repair::run(megabytes),
         Alone::Rolling { partitions, records_a_second } => rolling::run(partitions, records_a_second),
         Alone::Takeover(options) => takeover::run(&options),
         Alone::Link(options) => link::run(&options),

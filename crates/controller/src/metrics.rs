@@ -1,7 +1,8 @@
 use std::sync::Weak;
 use std::time::Duration;
 
-use raftsman_metadata::{BrokerState, MetadataImage};
+use raftsman_metadata::{BrokerState, MetadataImage, Slowness};
+use raftsman_types::BrokerId;
 use tokio::sync::watch;
 
 use crate::health::ControllerHealth;
@@ -31,6 +32,8 @@ pub struct ControllerMeasures {
 pub struct ClusterMeasures {
     pub active_brokers: usize,
     pub fenced_brokers: usize,
+    /// Each registered broker, and why it is demoted if it is.
+    pub demotions: Vec<(BrokerId, Option<Slowness>)>,
     pub topics: usize,
     pub partitions: usize,
     /// Partitions without a leader.
@@ -74,6 +77,7 @@ impl ClusterMeasures {
         let mut measures = ClusterMeasures {
             active_brokers: image.brokers.len() - fenced,
             fenced_brokers: fenced,
+            demotions: image.brokers.keys().map(|id| (*id, image.demotions.get(id).map(|it| it.slowness))).collect(),
             topics: image.topics.len(),
             ..ClusterMeasures::default()
         };
@@ -91,7 +95,7 @@ mod tests {
     use std::sync::Arc;
 
     use raftsman_metadata::{PartitionImage, TopicImage};
-    use raftsman_types::{BrokerId, TopicId};
+    use raftsman_types::TopicId;
 
     use super::*;
 

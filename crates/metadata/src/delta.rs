@@ -12,7 +12,7 @@ pub struct MetadataDelta {
     /// Changed, new and removed partitions, ordered by topic id and index. Each appears once,
     /// except that a topic that came back under another name is first removed and then new.
     pub partitions: Vec<PartitionDelta>,
-    /// Brokers that were registered, changed or removed.
+    /// Brokers that were registered, changed or removed, or whose demotion changed.
     pub brokers: Vec<BrokerId>,
     /// Resources whose dynamic settings changed.
     pub configs: Vec<ConfigResource>,
@@ -53,6 +53,9 @@ impl MetadataDelta {
             }
         }
         delta.brokers = before.brokers.diff(&after.brokers).map(|change| *key_of(change)).collect();
+        delta.brokers.extend(before.demotions.diff(&after.demotions).map(|change| *key_of(change)));
+        delta.brokers.sort_unstable();
+        delta.brokers.dedup();
         delta.configs = before.configs.diff(&after.configs).map(|change| key_of(change).clone()).collect();
         delta.remote_logs = before.remote_logs.diff(&after.remote_logs).map(|change| *key_of(change)).collect();
         delta.mirrors = before.mirrors.diff(&after.mirrors).map(|change| *key_of(change)).collect();

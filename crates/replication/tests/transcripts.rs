@@ -80,7 +80,7 @@ impl<'a> Line<'a> {
     }
 
     /// Broker epochs are ten times the broker id unless `epochs=` sets them. `fenced=` lists
-    /// brokers that are not eligible.
+    /// brokers that are not eligible, and `spare=` demoted ones that the ISR does not need.
     fn view(&self) -> LeadershipView {
         let fenced = if self.pairs.contains_key("fenced") { self.ids("fenced") } else { Vec::new() };
         let epoch_of = |id: BrokerId| {
@@ -99,6 +99,7 @@ impl<'a> Line<'a> {
                     broker,
                     broker_epoch: BrokerEpoch(epoch_of(broker)),
                     eligible: !fenced.contains(&broker),
+                    is_spare: self.pairs.contains_key("spare") && self.ids("spare").contains(&broker),
                 })
                 .collect(),
             isr: self.ids("isr"),

@@ -34,6 +34,10 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn deposed(&self);
     /// Whether this broker should be fenced because it cannot do what others rely on.
     fn wants_fence(&self) -> bool;
+    /// The longest flush since the last call that acks could wait for.
+    fn take_longest_flush(&self) -> Option<Duration>;
+    /// Whether this broker's delays may be compared with those of the others.
+    fn is_comparable(&self) -> bool;
     /// Whether the metadata relies on replicas that this broker does not have. It then registers again before it may be
     /// unfenced.
     fn has_missing(&self) -> bool;
@@ -189,7 +193,7 @@ impl Session {
         let (heartbeats, outgoing) = mpsc::channel(MAX_UNANSWERED);
         let mut stream = Heartbeats { heartbeats, unanswered: VecDeque::new() };
         self.observer.resend_log_reports();
-        if let Err(end) = self.send_heartbeat(&mut stream, address) {
+        if let Err(end) = self.send_heartbeat(&mut stream, address, None) {
             return end;
         }
         let mut rpc = Rpc::new(channel);
@@ -216,6 +220,7 @@ impl Session {
         let mut wants_shutdown = self.wants_shutdown.clone();
         let (mut last_reply, mut last_sent) = (Instant::now(), Instant::now());
         loop {
+            let mut scheduling_delay = None;
             tokio::select! {
                 reply = replies.message() => {
                     let reply = match reply {
@@ -232,6 +237,7 @@ impl Session {
                     }
                 }
                 due = ticks.tick() => {
+                    scheduling_delay = Some(due.elapsed());
                     if due.elapsed() > self.session_timeout / 2 {
                         // This process was paused. Answers may have arrived that are still unread.
                         last_reply = Instant::now();
@@ -249,7 +255,7 @@ impl Session {
             if last_reply.elapsed() > self.session_timeout {
                 return broken(address, "heartbeats get no response");
             }
-            if let Err(end) = self.send_heartbeat(&mut stream, address) {
+            if let Err(end) = self.send_heartbeat(&mut stream, address, scheduling_delay) {
                 return end;
             }
             last_sent = Instant::now();
@@ -288,15 +294,24 @@ impl Session {
 
     /// Before it reports a version that contains its registration, the broker checks which replicas
     /// that version relies on.
-    fn send_heartbeat(&self, stream: &mut Heartbeats, address: &str) -> Result<(), StreamEnd> {
-        let heartbeat = self.heartbeat();
+    fn send_heartbeat(
+        &self,
+        stream: &mut Heartbeats,
+        address: &str,
+        scheduling_delay: Option<Duration>,
+    ) -> Result<(), StreamEnd> {
+        let heartbeat = self.heartbeat(scheduling_delay);
         if self.observer.has_missing() {
             return Err(StreamEnd::Misses);
         }
         stream.send(heartbeat, address).map_err(StreamEnd::Broken)
     }
 
-    fn heartbeat(&self) -> BrokerHeartbeat {
+    fn heartbeat(&self, scheduling_delay: Option<Duration>) -> BrokerHeartbeat {
+        let is_comparable = self.observer.is_comparable();
+        let reported_ms = |delay: Option<Duration>| {
+            delay.filter(|_| is_comparable).map(|delay| u32::try_from(delay.as_millis()).unwrap_or(u32::MAX))
+        };
         let image: Arc<MetadataImage> = self.cache.load();
         let offline: BTreeSet<DirectoryId> = self.broker_status.offline_directories();
         BrokerHeartbeat {
@@ -307,6 +322,8 @@ impl Session {
             offline_directories: offline.iter().map(|directory| id_bytes(directory.0)).collect(),
             generations: generations_to_pb(&self.observer.generations()),
             logs: self.observer.take_log_reports().iter().map(Into::into).collect(),
+            flush_time_ms: reported_ms(self.observer.take_longest_flush()),
+            scheduling_delay_ms: reported_ms(scheduling_delay),
         }
     }
 }

@@ -65,6 +65,7 @@ mod tests {
             host: "h".to_owned(),
             port: 1,
             is_fenced: fenced.contains(&node_id),
+            demotion_reason: None,
         });
         Ok(ClusterDescription { cluster_id: "c".to_owned(), controller_id, brokers: brokers.collect() })
     }

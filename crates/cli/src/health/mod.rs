@@ -4,14 +4,16 @@
 //! Scripts parse the output: lines keep their form, and new ones avoid the words of the old ones.
 
 mod deletion;
+mod demotions;
 mod directories;
+mod integrity;
 mod leaders;
 mod links;
 mod nodes;
 mod quorum;
 mod report;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -95,12 +97,12 @@ impl HealthArguments {
     fn timed_out(&self) -> Failure {
         Failure::Said(format!("no answer within {} ms", self.timeout_ms))
     }
+}
 
-    /// The flags with which another command reaches the same cluster.
-    fn connection_flags(&self) -> String {
-        let config = self.command_config.as_ref().map(|path| format!(" --command-config {}", path.display()));
-        format!("--bootstrap-server {}{}", self.bootstrap_server, config.unwrap_or_default())
-    }
+/// The flags with which another command reaches the same cluster.
+pub fn connection_flags(bootstrap_server: &str, command_config: Option<&Path>) -> String {
+    let config = command_config.map(|path| format!(" --command-config {}", path.display()));
+    format!("--bootstrap-server {bootstrap_server}{}", config.unwrap_or_default())
 }
 
 /// The cluster's metadata, as one broker has it.
@@ -130,8 +132,9 @@ async fn check_cluster(
         let quorum = quorum::ask(server, deadline).await;
         (nodes::ask(client, &view.cluster, arguments.servers().collect(), &quorum).await, quorum)
     };
-    let flags = arguments.connection_flags();
-    let (deletion, links, directories, leaders, (nodes, quorum), min_in_sync) = tokio::join!(
+    let flags = connection_flags(&arguments.bootstrap_server, arguments.command_config.as_deref());
+    let (integrity, deletion, links, directories, leaders, (nodes, quorum), min_in_sync) = tokio::join!(
+        integrity::ask(server, client, &view.cluster, deadline, &flags),
         deletion::ask(server, deadline, &flags),
         links::ask(server, deadline),
         directories::ask(client, &view.cluster, &view.topics, deadline),
@@ -163,6 +166,7 @@ async fn check_cluster(
             unsupported: None,
         }),
         directories,
+        integrity,
         leaders,
         links,
         nodes,

@@ -5,6 +5,7 @@ use raftsman_types::listed;
 
 use super::deletion::Deletion;
 use super::directories::Directories;
+use super::integrity::Integrity;
 use super::leaders::Leaders;
 use super::links::Links;
 use super::nodes::Nodes;
@@ -17,8 +18,11 @@ pub struct Report {
     pub leaderless: Vec<String>,
     pub under_replicated: Vec<String>,
     pub fenced: Vec<i32>,
+    /// A line for each demoted broker.
+    pub demotions: Vec<String>,
     pub has_controller: bool,
     pub directories: Directories,
+    pub integrity: Integrity,
     pub leaders: Leaders,
     pub links: Links,
     pub nodes: Nodes,
@@ -43,7 +47,9 @@ impl Report {
             leaderless: all.iter().filter(|(_, p)| p.leader.is_none()).map(named).collect(),
             under_replicated: all.iter().filter(|(_, p)| p.isr.len() < p.replicas.len()).map(named).collect(),
             fenced: cluster.brokers.iter().filter(|b| b.is_fenced).map(|b| b.node_id).collect(),
+            demotions: super::demotions::lines(cluster, topics),
             directories: Directories::default(),
+            integrity: Integrity::default(),
             leaders: Leaders::default(),
             links: Links::default(),
             nodes: Nodes::default(),
@@ -63,7 +69,9 @@ impl Report {
             && (!self.is_strict || (self.hidden().is_empty() && self.nodes.shared_loopback.is_empty()))
             && amiss.iter().all(|list| list.is_empty())
             && self.fenced.is_empty()
+            && self.demotions.is_empty()
             && self.deletion.problems.is_empty()
+            && self.integrity.problems.is_empty()
             && self.links.errors.is_empty()
             && self.leaders.unserved.is_empty()
             && self.quorum.as_ref().is_none_or(Quorum::is_well)
@@ -80,6 +88,7 @@ impl Report {
             .chain(cluster)
             .map(|it| format!("Permission denied: the check needs Describe on {it}"))
             .chain(self.deletion.unsupported.clone())
+            .chain(self.integrity.hidden.iter().cloned())
             .collect()
     }
 
@@ -118,6 +127,7 @@ impl Report {
                 lines.push(format!("{what}: {}", listed(named, 10)));
             }
         }
+        lines.extend(self.demotions.iter().cloned());
         match self.is_strict {
             true => lines.extend(self.hidden().into_iter().chain(self.nodes.shared_loopback.iter().cloned())),
             false => lines.extend(self.hidden().iter().map(|line| format!("Warning: {line}"))),
@@ -127,6 +137,7 @@ impl Report {
             lines.push(format!("Not checked, unreachable from here: {}", self.leaders.unreachable.join(", ")));
         }
         lines.extend(self.nodes.problems.iter().chain(&self.deletion.problems).chain(&self.warning).cloned());
+        lines.extend(self.integrity.problems.iter().chain(&self.integrity.notes).cloned());
         lines.extend(self.nodes.warnings.iter().cloned());
         lines.extend(self.links.summaries.iter().chain(&self.links.errors).cloned());
         if let Some(quorum) = &self.quorum {
@@ -165,7 +176,13 @@ pub(super) mod tests {
     use super::*;
 
     fn cluster(fenced: bool, controller: Option<i32>) -> ClusterDescription {
-        let broker = |node_id, is_fenced| NodeDescription { node_id, host: "h".to_owned(), port: 9092, is_fenced };
+        let broker = |node_id, is_fenced| NodeDescription {
+            node_id,
+            host: "h".to_owned(),
+            port: 9092,
+            is_fenced,
+            demotion_reason: None,
+        };
         ClusterDescription {
             cluster_id: "c".to_owned(),
             controller_id: controller,

@@ -33,6 +33,8 @@ pub struct NodeDescription {
     pub port: i32,
     /// Whether the controller has fenced it, so that it does not serve.
     pub is_fenced: bool,
+    /// Why the controller has demoted it, if it has.
+    pub demotion_reason: Option<String>,
 }
 
 /// A cluster as a broker describes it.
@@ -76,6 +78,7 @@ impl Client {
             host: b.host.to_string(),
             port: b.port,
             is_fenced: b.is_fenced,
+            demotion_reason: b.demotion_reason.as_deref().map(str::to_owned),
         });
         Ok(ClusterDescription {
             cluster_id: answer.cluster_id.to_string(),

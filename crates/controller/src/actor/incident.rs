@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange, RecoveryState};
+use raftsman_metadata::{BrokerState, Demotion, MetadataImage, MetadataRecord, PartitionChange, RecoveryState};
 use raftsman_types::{BrokerId, MonotonicTime, listed_of};
 
 use super::pipeline::{Internal, Origin};
@@ -109,6 +109,16 @@ fn cause(
         }
         Request::UnfenceBroker(broker) => info(format!("broker {} is unfenced", broker.broker)),
         Request::ControlledShutdown(broker) => info(format!("broker {} is in controlled shutdown", broker.broker)),
+        Request::DemoteBroker(broker, Demotion { slowness, quiet_period_ms, .. }) => warning(format!(
+            "broker {} is demoted until it has worked normally for {} s, because {slowness}",
+            broker.broker,
+            quiet_period_ms / 1000
+        )),
+        Request::RestoreBroker(id) => info(format!("broker {id} is no longer demoted")),
+        Request::EnforceDemotions if changes.has_leader_changes() || changes.shrunk.count > 0 => {
+            let demoted = Vec::from_iter(image.demotions.keys().map(ToString::to_string));
+            info(format!("broker {} is still demoted", demoted.join(" and broker ")))
+        }
         Request::RegisterBroker(request) => restart(request, image, reports),
         Request::ElectLeaderless(_) => info("the logs of the replicas were compared".to_owned()),
         Request::DirectoriesOffline { broker, .. } => {

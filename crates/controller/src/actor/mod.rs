@@ -52,6 +52,9 @@ mod balancer;
 mod balancer_tests;
 mod deciding;
 mod deleted_topics;
+mod demotions;
+#[cfg(test)]
+mod demotions_tests;
 mod event;
 #[cfg(test)]
 mod features_tests;
@@ -83,6 +86,7 @@ use crate::decide::{ClusterSettings, Controllers, Request};
 use crate::heartbeat::{BrokerPosition, HEARTBEAT_INTERVAL, SessionEffect, SessionEvent, Sessions};
 pub use audit::Audit;
 use balancer::{Balancer, BalancerStep};
+use demotions::Demotions;
 pub use event::{Effect, Event, NotDecided, ProposalId, ProposalOutcome, RequestId};
 use incident::Incidents;
 pub use incident::{Incident, Severity};
@@ -157,6 +161,7 @@ pub struct Actor<R> {
     rebalance_at: Option<MonotonicTime>,
     pacing: Pacing,
     balancer: Balancer,
+    demotions: Demotions,
     incidents: Incidents,
 }
 
@@ -187,6 +192,7 @@ impl<R: Rng> Actor<R> {
             rebalance_at: None,
             pacing: Pacing::default(),
             balancer: Balancer::default(),
+            demotions: Demotions::default(),
             incidents: Incidents::default(),
         }
     }
@@ -212,6 +218,7 @@ impl<R: Rng> Actor<R> {
             Event::Session(mut event) => {
                 if let SessionEvent::Heartbeat { heartbeat, .. } = &mut event {
                     self.take_reports(now, heartbeat);
+                    self.take_delays(now, heartbeat, effects);
                 }
                 let mut wanted = Vec::new();
                 self.sessions.step(now, &self.applied, event, &mut wanted);
@@ -312,12 +319,7 @@ impl<R: Rng> Actor<R> {
                 SessionEffect::Expire(broker, expiry) => self.request_internally(Internal::Fence(broker, expiry)),
                 SessionEffect::FenceStalled(broker) => self.request_internally(Internal::FenceStalled(broker)),
                 SessionEffect::Unfence(broker) => self.request_internally(Internal::Unfence(broker)),
-                SessionEffect::StartShutdown(broker) => {
-                    // Otherwise the broker asks again with its next heartbeat.
-                    if self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
-                        self.request_internally(Internal::Shutdown(broker));
-                    }
-                }
+                SessionEffect::StartShutdown(broker) => self.continue_shutdown(now, broker, effects),
                 SessionEffect::DirectoriesOffline(broker, directories) => {
                     self.request_internally(Internal::DirectoriesOffline(broker, directories));
                 }
@@ -336,6 +338,7 @@ impl<R: Rng> Actor<R> {
             return;
         }
         self.returns.observe(now, &self.applied, &image);
+        self.demotions.degradation.observe(now, &self.applied, &image);
         self.applied = image;
         if let Phase::Active(epoch) = self.phase
             && self.applied.controller != Some((self.config.node_id, epoch))
@@ -449,6 +452,7 @@ impl<R: Rng> Actor<R> {
         self.phase = Phase::Inactive;
         self.controllers = Controllers::default();
         self.reports = Reports::default();
+        self.demotions.degradation.forget_measurements();
         let mut wanted = Vec::new();
         self.sessions.deactivate(&mut wanted);
         self.carry_out(now, wanted, effects);

@@ -26,6 +26,9 @@ pub(super) enum Internal {
     FenceStalled(BrokerReference),
     Unfence(BrokerReference),
     Shutdown(BrokerReference),
+    Demote(BrokerReference, raftsman_metadata::Demotion),
+    Restore(raftsman_types::BrokerId),
+    EnforceDemotions,
     DirectoriesOffline(BrokerReference, Vec<raftsman_types::DirectoryId>),
     ElectLeaderless(Vec<raftsman_types::TopicIdPartition>),
     RecordGenerations,
@@ -45,6 +48,9 @@ impl Internal {
             Internal::FenceStalled(broker) => Request::FenceStalled(*broker),
             Internal::Unfence(broker) => Request::UnfenceBroker(*broker),
             Internal::Shutdown(broker) => Request::ControlledShutdown(*broker),
+            Internal::Demote(broker, demotion) => Request::DemoteBroker(*broker, *demotion),
+            Internal::Restore(broker) => Request::RestoreBroker(*broker),
+            Internal::EnforceDemotions => Request::EnforceDemotions,
             Internal::DirectoriesOffline(broker, directories) => {
                 Request::DirectoriesOffline { broker: *broker, directories: directories.clone() }
             }

@@ -69,6 +69,7 @@ impl Bench {
             offline_directories: Vec::new(),
             generations: Default::default(),
             logs: Vec::new(),
+            delays: Default::default(),
         }
     }
 
@@ -442,6 +443,7 @@ fn a_preferred_replica_leads_again_once_clients_have_had_time_to_dial_it() {
             new_isr: vec![bench.reference(1), bench.reference(2)],
             recovered: false,
             log_epoch: None,
+            intact_replica: None,
         }],
     };
     bench.ask(Request::AlterPartition(alter));

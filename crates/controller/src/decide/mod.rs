@@ -19,6 +19,7 @@ mod request;
 use rand::Rng;
 
 pub use admin::{Forwarded, KafkaRequest, KafkaResponse};
+pub use brokers::demotion::{awaits_demoted_broker, why_not_demotable};
 pub use brokers::directories::{AssignDirectories, DirectoryAssignment};
 pub use brokers::generations::stale_directories;
 pub use brokers::producer_ids::ProducerIdBlock;
@@ -40,7 +41,7 @@ pub use partitions::remote_logs::AlterRemoteLogs;
 pub use reply::Reply;
 pub use request::Request;
 
-use brokers::{directories, fencing, generations, producer_ids, registration};
+use brokers::{demotion, directories, fencing, generations, producer_ids, registration};
 use partitions::{alter_partition, balance, deleted, rebalance, remote_logs};
 
 /// Decides a request. Nothing changes yet; the outcome says what to write.
@@ -54,6 +55,9 @@ pub fn decide(context: &DecisionContext<'_>, request: &Request, rng: &mut impl R
         Request::FenceBroker(broker) => done(fencing::fence(context, *broker)),
         Request::FenceStalled(broker) => done(fencing::fence_stalled(context, *broker)),
         Request::ControlledShutdown(broker) => done(fencing::controlled_shutdown(context, *broker)),
+        Request::DemoteBroker(broker, wanted) => done(demotion::demote(context, *broker, *wanted)),
+        Request::RestoreBroker(broker) => done(Ok(demotion::restore(context, *broker))),
+        Request::EnforceDemotions => done(Ok(demotion::enforce(context))),
         Request::DirectoriesOffline { broker, directories } => {
             done(directories::offline(context, *broker, directories))
         }

@@ -44,7 +44,9 @@ impl Outcome {
     /// Whether it moves a part of many leaderships, so that the request has to be made again.
     pub fn is_step_of(&self, request: &Request) -> bool {
         match request {
-            Request::RebalanceLeaders => self.records().count() >= LEADERS_MOVED_AT_ONCE,
+            Request::RebalanceLeaders | Request::DemoteBroker(..) | Request::EnforceDemotions => {
+                self.records().count() >= LEADERS_MOVED_AT_ONCE
+            }
             Request::ControlledShutdown(_) => matches!(self.records().last(), Some(MetadataRecord::ChangePartition(_))),
             _ => false,
         }

@@ -1,4 +1,5 @@
-use raftsman_types::{DirectoryId, TopicIdPartition};
+use raftsman_metadata::Demotion;
+use raftsman_types::{BrokerId, DirectoryId, TopicIdPartition};
 
 use super::admin::Forwarded;
 use super::brokers::directories::AssignDirectories;
@@ -25,6 +26,12 @@ pub enum Request {
     /// A broker wants to stop, so its leaderships have to move. Requested by the controller's
     /// sessions.
     ControlledShutdown(BrokerReference),
+    /// A broker is much slower than the others. Requested by the controller itself.
+    DemoteBroker(BrokerReference, Demotion),
+    /// The demotion of a broker ends. Requested by the controller itself.
+    RestoreBroker(BrokerId),
+    /// Applies the demotions to all partitions again. Requested by the controller itself.
+    EnforceDemotions,
     /// Log directories of a broker went offline. Its replicas in them leave ISR and ELR.
     DirectoriesOffline {
         broker: BrokerReference,
@@ -69,6 +76,9 @@ impl Request {
             | Request::FenceBroker(_)
             | Request::FenceStalled(_)
             | Request::ControlledShutdown(_)
+            | Request::DemoteBroker(..)
+            | Request::RestoreBroker(_)
+            | Request::EnforceDemotions
             | Request::DirectoriesOffline { .. }
             | Request::ElectLeaderless(_)
             | Request::RecordGenerations

@@ -4,6 +4,7 @@ use std::time::Duration;
 use raftsman_metadata::{Generations, LogReport};
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
 
+use super::Delays;
 use crate::decide::BrokerReference;
 
 /// Numbers a `BrokerSession` stream. The driver never uses a number twice.
@@ -50,6 +51,7 @@ pub struct Heartbeat {
     pub generations: Generations,
     /// Its logs of partitions without a leader that it has not reported on this stream yet.
     pub logs: Vec<LogReport>,
+    pub delays: Delays,
 }
 
 /// The result of an attempt to connect. The driver gives up after [`super::PROBE_TIMEOUT`].

@@ -4,7 +4,12 @@
 //! within 100 ms. Only this controller's own probe decides that; a report by another broker merely
 //! triggers the probe. A process that is stopped but not dead keeps its connections, so only
 //! missing heartbeats reveal it. The heartbeat stream is the session.
+//!
+//! `degradation` finds the brokers that are alive but slow.
 
+mod degradation;
+#[cfg(test)]
+mod degradation_tests;
 mod event;
 mod sessions;
 #[cfg(test)]
@@ -12,6 +17,7 @@ mod tests;
 
 use std::time::Duration;
 
+pub use degradation::{Degradation, DegradationEffect, Delays};
 pub use event::{Expiry, Heartbeat, HeartbeatReply, ProbeId, ProbeResult, SessionEffect, SessionEvent, StreamId};
 pub use sessions::{BrokerPosition, Sessions};
 

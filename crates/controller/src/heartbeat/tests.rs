@@ -16,7 +16,7 @@ fn at(ms: u64) -> MonotonicTime {
     MonotonicTime::from_millis(ms)
 }
 
-fn broker(id: i32, epoch: i64, state: BrokerState) -> Arc<BrokerRegistration> {
+pub(super) fn broker(id: i32, epoch: i64, state: BrokerState) -> Arc<BrokerRegistration> {
     Arc::new(BrokerRegistration {
         id: BrokerId(id),
         broker_epoch: BrokerEpoch(epoch),
@@ -105,6 +105,7 @@ fn heartbeat(sender: BrokerReference) -> Heartbeat {
         offline_directories: Vec::new(),
         generations: Default::default(),
         logs: Vec::new(),
+        delays: Default::default(),
     }
 }
 

@@ -14,7 +14,7 @@ use crate::decide::{
     AlterPartition, AlterRemoteLogs, AssignDirectories, BrokerReference, DirectoryAssignment, Forwarded, KafkaRequest,
     PartitionIsr, RegisterBroker, ReportRemovals, Request,
 };
-use crate::heartbeat::Heartbeat;
+use crate::heartbeat::{Delays, Heartbeat};
 
 type Result<T> = std::result::Result<T, ConvertError>;
 
@@ -74,6 +74,7 @@ pub(super) fn heartbeat(message: &pb::BrokerHeartbeat) -> Result<Heartbeat> {
         offline_directories: directories(&message.offline_directories)?,
         generations: generations_from_pb(&message.generations)?,
         logs: all(&message.logs, LogReport::try_from)?,
+        delays: Delays { flush_ms: message.flush_time_ms, scheduling_ms: message.scheduling_delay_ms },
     })
 }
 
@@ -95,6 +96,7 @@ pub(super) fn alter_partition(request: &pb::AlterPartitionRequest) -> Result<Req
                     .collect(),
                 recovered: p.recovered,
                 log_epoch: p.log_epoch.map(LeaderEpoch),
+                intact_replica: p.intact_replica.map(BrokerId),
             })
         })?,
     }))

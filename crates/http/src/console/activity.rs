@@ -25,6 +25,13 @@ pub(super) enum Event {
     BrokerStopping {
         broker: i32,
     },
+    BrokerDemoted {
+        broker: i32,
+        reason: String,
+    },
+    BrokerRestored {
+        broker: i32,
+    },
     BrokerRemoved {
         broker: i32,
     },
@@ -86,6 +93,8 @@ impl Event {
             }
             Event::BrokerUp { .. }
             | Event::BrokerStopping { .. }
+            | Event::BrokerDemoted { .. }
+            | Event::BrokerRestored { .. }
             | Event::BrokerRemoved { .. }
             | Event::Controller { .. }
             | Event::Contact { .. } => true,
@@ -139,6 +148,10 @@ fn of_broker(id: BrokerId, before: &MetadataImage, after: &MetadataImage, delta:
         (Some(BrokerState::Fenced) | None, Some(BrokerState::Unfenced)) => Some(Event::BrokerUp { broker }),
         (Some(BrokerState::Unfenced), Some(BrokerState::ControlledShutdown)) => Some(Event::BrokerStopping { broker }),
         (Some(_), None) => Some(Event::BrokerRemoved { broker }),
+        _ if before.is_demoted(id) != after.is_demoted(id) => Some(match after.demotions.get(&id) {
+            Some(demotion) => Event::BrokerDemoted { broker, reason: demotion.slowness.to_string() },
+            None => Event::BrokerRestored { broker },
+        }),
         _ => None,
     }
 }
@@ -194,7 +207,9 @@ fn of_isr(after: &MetadataImage, delta: &MetadataDelta) -> Vec<Event> {
     let (mut behind, mut caught_up) = (0, 0);
     for change in &delta.partitions {
         let (Some(old), Some(new)) = (&change.before, &change.after) else { continue };
-        let has_left = |id: &&BrokerId| !new.isr.contains(id) && new.has_replica(**id) && after.is_active(**id);
+        let has_left = |id: &&BrokerId| {
+            !new.isr.contains(id) && new.has_replica(**id) && after.is_active(**id) && !after.is_demoted(**id)
+        };
         behind += usize::from(old.isr.iter().any(|id| has_left(&id)));
         let was_behind = old.isr.len() < old.replicas.len() && !is_moving(Some(old));
         caught_up += usize::from(was_behind && new.isr.len() == new.replicas.len());

@@ -147,6 +147,7 @@ fn describe(image: &MetadataImage) -> Value {
                 "rack": broker.rack.as_deref(),
                 "kafka": version.and_then(|(_, _, highest)| features::metadata_version_name(*highest)),
                 "failedDirectories": broker.offline_directories.len(),
+                "demotionReason": image.demotions.get(&broker.id).map(|demotion| demotion.slowness.to_string()),
                 "leaders": led,
                 "replicas": held,
                 "behind": behind,

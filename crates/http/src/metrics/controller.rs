@@ -1,4 +1,5 @@
 use raftsman_controller::{ClusterMeasures, ControllerMeasures};
+use raftsman_metadata::SlowResource;
 
 use super::page::Page;
 use super::table::*;
@@ -11,6 +12,12 @@ pub(super) fn write(page: &mut Page, controller: &ControllerMeasures) {
     let cluster = if health.is_active { controller.cluster.clone() } else { ClusterMeasures::default() };
     page.value(&ACTIVE_BROKERS, cluster.active_brokers);
     page.value(&FENCED_BROKERS, cluster.fenced_brokers);
+    for (broker, slowness) in &cluster.demotions {
+        for (resource, name) in [(SlowResource::Disk, "disk"), (SlowResource::Cpu, "cpu")] {
+            let delay_ms = slowness.filter(|it| it.resource == resource).map_or(0, |it| it.delay_ms);
+            page.sample(&DEMOTION_DELAY, [broker.0.into(), name.into()], delay_ms);
+        }
+    }
     page.value(&TOPICS, cluster.topics);
     page.value(&CLUSTER_PARTITIONS, cluster.partitions);
     page.value(&OFFLINE_PARTITIONS, cluster.offline_partitions);

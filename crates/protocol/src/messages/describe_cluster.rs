@@ -1,6 +1,6 @@
 // Written by `cargo xtask codegen` from crates/protocol/schema: change the schema, not this file.
 
-//! Cluster id, controller and brokers, for admin clients.
+//! Cluster id, controller and brokers, for admin clients. `demotion_reason` is Raftsman's own field.
 
 use crate::message::{check_decode_version, check_encode_version};
 use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Writer};
@@ -165,18 +165,28 @@ pub struct DescribeClusterBroker {
     pub rack: Option<Str>,
     /// Version 2.
     pub is_fenced: bool,
+    /// Version 2, tag 10000, nullable, default null, dropped in others.
+    pub demotion_reason: Option<Str>,
 }
 
 impl DescribeClusterBroker {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             broker_id: r.i32()?,
             host: r.string(true)?,
             port: r.i32()?,
             rack: r.nullable_string(true)?,
             is_fenced: if version >= 2 { r.bool()? } else { false },
+            demotion_reason: None,
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10000 if version >= 2 => value.demotion_reason = r.nullable_string(true)?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -190,7 +200,11 @@ impl DescribeClusterBroker {
         } else if self.is_fenced {
             return Err(EncodeError::UnsupportedField { field: "DescribeClusterBroker.is_fenced", version });
         }
-        w.uvarint(0);
+        let has_demotion_reason = version >= 2 && self.demotion_reason.is_some();
+        w.uvarint(u32::from(has_demotion_reason));
+        if has_demotion_reason {
+            w.tagged_field(10000, |w| w.nullable_string(self.demotion_reason.as_ref(), true))?;
+        }
         Ok(())
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use raftsman_log::{FlushTicket, GroupTicket, JournalTicket};
+use raftsman_types::MonotonicTime;
 
 use crate::disk::log_sync_error;
 use crate::partition::Partition;
@@ -17,6 +18,8 @@ pub(crate) struct FlushRound {
     directory: Arc<Directory>,
     journalled: Vec<(Arc<Partition>, JournalTicket)>,
     tickets: Vec<(Arc<Partition>, FlushTicket)>,
+    /// When the round began, if acks depend on it.
+    awaited_since: Option<MonotonicTime>,
 }
 
 impl FlushRound {
@@ -27,15 +30,19 @@ impl FlushRound {
         dirty: impl ExactSizeIterator<Item = Arc<Partition>>,
     ) -> FlushRound {
         let (mut journalled, mut tickets) = (Vec::with_capacity(dirty.len()), Vec::new());
+        let mut is_awaited = false;
         for partition in dirty {
-            match partition.begin_flush(directory) {
-                Some(GroupTicket::Journal(ticket)) => journalled.push((partition, ticket)),
-                Some(GroupTicket::Files(ticket)) => tickets.push((partition, ticket)),
-                None => {}
+            let Some((ticket, delays_acks)) = partition.begin_flush(directory) else { continue };
+            is_awaited |= delays_acks;
+            match ticket {
+                GroupTicket::Journal(ticket) => journalled.push((partition, ticket)),
+                GroupTicket::Files(ticket) => tickets.push((partition, ticket)),
             }
         }
-        directory.disk.flush_began(core.now());
-        FlushRound { core: Arc::clone(core), directory: Arc::clone(directory), journalled, tickets }
+        let now = core.now();
+        directory.disk.flush_began(now);
+        let awaited_since = is_awaited.then_some(now);
+        FlushRound { core: Arc::clone(core), directory: Arc::clone(directory), journalled, tickets, awaited_since }
     }
 
     /// Writes the journal, syncs the files, and reports the results to the logs.
@@ -45,7 +52,7 @@ impl FlushRound {
         if uses_journal {
             self.commit_journal();
         }
-        let Self { core, directory, tickets, .. } = self;
+        let Self { core, directory, tickets, awaited_since, .. } = self;
         let is_crowded = directory.files.journal().is_crowded();
         if uses_journal || is_crowded {
             directory.turns.used(core.now(), is_crowded);
@@ -63,7 +70,11 @@ impl FlushRound {
             partition.flushed(ticket, &directory);
         }
         drop(held);
-        directory.disk.flush_ended(core.now());
+        let now = core.now();
+        directory.disk.flush_ended(now);
+        if let Some(since) = awaited_since {
+            directory.disk.record_flush_time(now.since(since));
+        }
         if any {
             directory.files.metrics().flushes.record(began.elapsed());
         }

@@ -27,6 +27,10 @@ impl AwaitedReplicas {
         }
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.0.lock().as_ref().is_some_and(BTreeSet::is_empty)
+    }
+
     /// The number of replicas for which waiting may help. Once that is zero it stays so.
     pub fn count(&self, is_hopeless: impl Fn(&TopicIdPartition) -> bool) -> Option<usize> {
         let mut awaited = self.0.lock();

@@ -12,6 +12,7 @@ use raftsman_types::{DirectoryId, LogLimiter, MonotonicTime, Offset, TopicPartit
 use crate::disk::flush_queue::FlushQueue;
 use crate::disk::generation::Generation;
 use crate::disk::kept::KeptReplicas;
+use crate::disk::quarantine::Quarantine;
 use crate::disk::retired::RetiredReplicas;
 use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::turn_schedule::TurnSchedule;
@@ -48,6 +49,10 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// because it may have the only copy of their last records.
     pub journal_pin: Mutex<()>,
     pub disk: DiskWatch,
+    /// Whether a thread is checking that another disk works while this one hangs.
+    pub is_compared: AtomicBool,
+    /// Whether it has failed because it hangs, and may still block threads that other directories need.
+    pub may_block_threads: AtomicBool,
     pub generation: Generation,
     /// What its checkpoint files contain, if this process has written them.
     pub checkpointed: Mutex<Option<CheckpointedOffsets>>,
@@ -59,6 +64,7 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// Deleted replicas whose files still exist.
     pub retired: RetiredReplicas,
     pub kept: KeptReplicas,
+    pub quarantine: Quarantine,
     /// The number of replicas and copies in it.
     pub replicas: AtomicUsize,
     owner: Weak<O>,
@@ -96,12 +102,15 @@ impl<O: DirectoryOwner> Directory<O> {
             turns: TurnSchedule::default(),
             journal_pin: Mutex::default(),
             disk: DiskWatch::new(owner.config().disk_patience),
+            is_compared: AtomicBool::new(false),
+            may_block_threads: AtomicBool::new(false),
             generation: Generation::new(generation),
             checkpointed: Mutex::default(),
             checkpoint_queued: AtomicBool::new(false),
             unopened: Mutex::default(),
             retired: RetiredReplicas::default(),
             kept: KeptReplicas::default(),
+            quarantine: Quarantine::default(),
             replicas: AtomicUsize::new(0),
             owner: Arc::downgrade(owner),
             space: DiskSpace::new(owner.config().reserved_bytes),
@@ -190,7 +199,11 @@ impl<O: DirectoryOwner> Directory<O> {
     /// Deleted replicas are removed, on this thread, rather than that a write is refused.
     fn check_space_for(&self, bytes: usize) -> SpaceLevel {
         let permit = || self.owner.upgrade()?.deletion_permit();
-        let make_room = || !self.is_offline() && self.kept.make_room(&self.files, &self.retired, permit);
+        let make_room = || {
+            !self.is_offline()
+                && (self.kept.make_room(&self.files, &self.retired, permit)
+                    || self.quarantine.release(&self.files, &self.retired, |entry| entry.is_redundant))
+        };
         self.space.check(&**self.files.file_system(), &self.path, bytes, &make_room)
     }
 

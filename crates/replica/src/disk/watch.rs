@@ -8,6 +8,9 @@ use crate::disk::writes::{DiskWrites, PendingWrite};
 
 /// The longest time that a disk has to work normally after a stall before it is trusted again.
 const PROBATION_MAX: Duration = Duration::from_secs(30);
+/// A disk counts as hung after this many times the patience. Failing a directory cannot be undone
+/// without a restart, so it takes longer than fencing.
+const HUNG_FACTOR: u32 = 5;
 
 /// Detects a log directory's disk that has stopped answering. It is told when a write begins and
 /// ends, and when a group commit begins, makes progress and ends.
@@ -39,6 +42,12 @@ struct WatchState {
     /// Until then the disk still counts as stalled, although it works again.
     on_probation_until: Option<MonotonicTime>,
     was_stalled: bool,
+    /// Whether an operation had been waiting for `patience` at the last check.
+    is_unresponsive: bool,
+    /// Since when a checkpoint is being written, if it is watched.
+    checkpoint_since: Option<MonotonicTime>,
+    /// The longest flush that acks could wait for, since it was last taken.
+    longest_flush: Option<Duration>,
 }
 
 impl WatchState {
@@ -85,6 +94,34 @@ impl DiskWatch {
         self.state.lock().waits_since = None;
     }
 
+    /// Records the duration of a flush that acks could wait for.
+    pub fn record_flush_time(&self, took: Duration) {
+        let mut state = self.state.lock();
+        state.longest_flush = state.longest_flush.max(Some(took));
+    }
+
+    pub fn take_longest_flush(&self) -> Option<Duration> {
+        self.state.lock().longest_flush.take()
+    }
+
+    /// Records that a checkpoint has begun, or with `None` that it has ended.
+    pub fn set_checkpoint_since(&self, since: Option<MonotonicTime>) {
+        self.state.lock().checkpoint_since = since;
+    }
+
+    /// Whether the disk did not respond at the last check. A disk on probation does.
+    pub fn is_unresponsive(&self) -> bool {
+        self.state.lock().is_unresponsive
+    }
+
+    /// Whether a flush or a checkpoint has waited for so long that the directory should fail. That does
+    /// not help while a write is blocked, because the write holds a thread that all directories share.
+    pub fn is_hung(&self, now: MonotonicTime) -> bool {
+        let state = self.state.lock();
+        let mut waiting = [state.waits_since, state.checkpoint_since].into_iter().flatten();
+        waiting.any(|since| state.waited(since, now) >= self.patience * HUNG_FACTOR) && !self.writes.is_stuck()
+    }
+
     /// Notices a gap between checks that is so long that this process must have been paused.
     fn notice_gap(&self, state: &mut WatchState, now: MonotonicTime) {
         if state.checked_at.is_some_and(|checked_at| now.since(checked_at) >= self.patience) {
@@ -115,6 +152,7 @@ impl DiskWatch {
         self.writes.set_stuck(write_is_stuck);
         let waited = waited.max(written_for);
         let stalls = waited >= self.patience;
+        state.is_unresponsive = stalls;
         let stalled = stalls || state.on_probation_until.is_some_and(|until| now < until);
         if stalled != std::mem::replace(&mut state.was_stalled, stalled) {
             drop(state);
@@ -202,6 +240,23 @@ mod tests {
         watch.flush_ended(at(120_000));
         assert!(is_stalled(&watch, 149_999));
         assert!(!is_stalled(&watch, 150_000), "the time after a long stall is limited");
+    }
+
+    #[test]
+    fn a_disk_is_hung_long_after_it_has_stalled_unless_a_write_is_blocked() {
+        let is_hung = |watch: &DiskWatch, ms| (is_stalled(watch, ms), watch.is_hung(at(ms)));
+        let watch = DiskWatch::new(PATIENCE);
+        watch.flush_began(at(0));
+        assert_eq!([is_hung(&watch, 9999), is_hung(&watch, 10_000)], [(true, false), (true, true)]);
+        let write = watch.begin_write(at(10_000));
+        assert_eq!(is_hung(&watch, 12_000), (true, false));
+        drop(write);
+
+        let watch = DiskWatch::new(PATIENCE);
+        watch.set_checkpoint_since(Some(at(0)));
+        assert_eq!([is_hung(&watch, 9999), is_hung(&watch, 10_000)], [(false, false), (false, true)]);
+        watch.is_stalled(at(60_000), Path::new("data"));
+        assert!(!watch.is_hung(at(60_000)), "the process was paused");
     }
 
     #[test]

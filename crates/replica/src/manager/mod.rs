@@ -1,4 +1,5 @@
 pub(crate) mod data_waiter;
+mod disk_health;
 pub(crate) mod leadership;
 mod measuring;
 mod mirrors;
@@ -6,6 +7,7 @@ pub(crate) mod moving;
 mod offsets;
 mod reports;
 mod transactions;
+pub(crate) mod verifying;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::Future;
@@ -159,38 +161,6 @@ impl ReplicaManager {
     /// writes are refused there.
     pub fn full_directories(&self) -> Vec<PathBuf> {
         self.inner.directories.iter().filter(|d| d.is_full()).map(|d| d.path.clone()).collect()
-    }
-
-    /// Whether the disk of an online log directory has stopped answering. This broker's replicas
-    /// then delay every acknowledgement that depends on them, so other replicas should take over.
-    pub fn has_stalled_disk(&self) -> bool {
-        let now = self.inner.core.now();
-        let directories = self.inner.directories.iter().filter(|directory| !directory.is_offline());
-        // Checks every disk and does not stop at the first stalled one, because each check also
-        // logs a change.
-        let stalled = directories.filter(|directory| directory.disk.is_stalled(now, &directory.path));
-        let stalled = stalled.count() > 0;
-        self.fail_waiters_of_stuck_writes();
-        stalled
-    }
-
-    /// Becomes true when a write has blocked for so long that the disk counts as stalled, and false
-    /// when it returns. Meanwhile the writing thread is blocked, with every task on it.
-    pub fn stuck_writes(&self) -> watch::Receiver<bool> {
-        self.inner.stuck_writes.subscribe()
-    }
-
-    /// Fails the requests that wait on replicas in directories with a blocked write. Repeated at
-    /// every check.
-    fn fail_waiters_of_stuck_writes(&self) {
-        let is_stuck = |directory: &Arc<Directory>| !directory.is_offline() && directory.disk.is_write_stuck();
-        let any = self.inner.directories.iter().any(is_stuck);
-        if any {
-            for partition in self.inner.replicas().iter().filter(|partition| is_stuck(partition.directory())) {
-                partition.fail_waiters();
-            }
-        }
-        self.inner.stuck_writes.send_if_modified(|stuck| std::mem::replace(stuck, any) != any);
     }
 
     /// The time for record timestamps: this node's, or the majority's if the two are far apart.
@@ -434,6 +404,7 @@ impl Replicas {
         self.drivers.stop();
         self.core.isr_queue.clear();
         self.core.housekeeping.stop();
+        self.core.scrubber.stop();
         for directory in self.directories.iter() {
             directory.flushes.stop();
             directory.turns.stop();

@@ -45,6 +45,9 @@ impl Partition {
         }
         state.leader_epoch = epoch;
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
+        if state.is_withdrawn {
+            return;
+        }
         if state.latest_epoch() > epoch {
             // Removes that epoch if it has no records.
             let end = state.log.log_end_offset();
@@ -163,9 +166,9 @@ impl Partition {
                 match effect {
                     FollowerEffect::Subscribe { log_end_offset, last_epoch, flushed_offset, log_start_offset } => {
                         // The leader treats the records reported here as written.
-                        if !self.write_out(state) {
-                            // The disk is full or too many files are open, so the follower
-                            // subscribes later.
+                        if self.directory().disk.is_unresponsive() || !self.write_out(state) {
+                            // The disk is full, too many files are open, or a truncation would
+                            // block the stream, so the follower subscribes later.
                             events.push(FollowerEvent::AppendRefused);
                             continue;
                         }
@@ -184,11 +187,7 @@ impl Partition {
                         self.leave_role(state, &AppendError::NotLeaderOrFollower);
                         return self.core.housekeeping.diverged(self);
                     }
-                    FollowerEffect::Truncate { to } => {
-                        self.report_truncation(state, leader, to);
-                        let done = state.log.truncate_to(to).map(|_| ());
-                        events.extend(self.truncated(state, done));
-                    }
+                    FollowerEffect::Truncate { to } => events.extend(self.follow_truncation(state, leader, to)),
                     FollowerEffect::Restart { at } => {
                         let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
                         if start < end {
@@ -236,11 +235,22 @@ impl Partition {
             .is_some_and(|state| state.leader.is_some() && !state.holders().contains(&self.core.me()))
     }
 
+    fn follow_truncation(self: &Arc<Self>, state: &mut ReplicaState, leader: BrokerId, to: Offset) -> Events {
+        // Corrupt batches may hide the position of the cut, so the repair comes first.
+        if to < state.log.log_end_offset() && self.core.findings.has_any(self.at) {
+            return smallvec![FollowerEvent::AppendRefused];
+        }
+        self.report_truncation(state, leader, to);
+        let done = self.truncate_to_leader(state, to);
+        self.truncated(state, done)
+    }
+
     fn report_truncation(&self, state: &ReplicaState, leader: BrokerId, to: Offset) {
         let end = state.log.log_end_offset();
         // Otherwise the truncation removes only epochs without records.
         if to < end {
-            let incident = Incident::Truncated { leader, committed: to < state.high_watermark };
+            let is_rewound = self.settings.read().mirror.as_ref().is_some_and(|it| it.state.is_rewinding());
+            let incident = Incident::Truncated { leader, committed: to < state.high_watermark && !is_rewound };
             self.core.incident_in(self.at, incident, || format!("{} from offset {end} to {to}", self.name()));
         }
     }

@@ -54,6 +54,7 @@ fn cause_in_metadata(broker: BrokerId, earlier: &MetadataImage, image: &Metadata
         _ if earlier.broker_epoch(broker) != image.broker_epoch(broker) => "it has registered again",
         (Some(BrokerState::ControlledShutdown), _) | (_, Some(BrokerState::ControlledShutdown)) => STOPS,
         (Some(BrokerState::Fenced), _) | (_, Some(BrokerState::Fenced)) => "the controller has fenced it",
+        _ if image.is_demoted(broker) => "the controller has demoted it",
         _ => return None,
     })
 }

@@ -8,6 +8,7 @@ mod abandoned;
 mod creating;
 mod isr_changes;
 mod keeping;
+mod quarantining;
 mod reconfiguring;
 mod removing;
 
@@ -234,6 +235,7 @@ fn view(topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) -> Le
             broker: *id,
             broker_epoch: registration.map_or(BrokerEpoch::NONE, |r| r.broker_epoch),
             eligible: registration.is_some_and(|r| r.state == BrokerState::Unfenced),
+            is_spare: image.is_spare(topic, state, *id),
         }
     };
     LeadershipView {

@@ -96,7 +96,7 @@ mod tests {
 
     /// Broker 1 as the leader of replicas 1 to 3, with this ISR and ELR.
     fn leader(isr: &[i32], elr: &[i32], unclean_election: Option<bool>) -> Leader {
-        let replica = |broker| ReplicaView { broker, broker_epoch: BrokerEpoch(1), eligible: true };
+        let replica = |broker| ReplicaView { broker, broker_epoch: BrokerEpoch(1), eligible: true, is_spare: false };
         let view = LeadershipView {
             leader_epoch: LeaderEpoch(5),
             partition_epoch: PartitionEpoch(9),

@@ -23,6 +23,9 @@ pub struct ReplicaView {
     pub broker_epoch: BrokerEpoch,
     /// Whether it may be in the ISR: registered, not fenced, not shutting down.
     pub eligible: bool,
+    /// Whether its broker is demoted and the ISR is large enough without it. It keeps replicating, but
+    /// does not join the ISR, and acks do not wait for it to join.
+    pub is_spare: bool,
 }
 
 /// The metadata that a leader needs.

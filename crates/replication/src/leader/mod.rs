@@ -387,6 +387,7 @@ impl Leader {
                 known.unwrap_or_else(|| ReplicaProgress::new(updated.broker, updated.broker_epoch, updated.eligible));
             progress.broker_epoch = updated.broker_epoch;
             progress.eligible = updated.eligible;
+            progress.is_spare = updated.is_spare;
             self.replicas.push(progress);
         }
     }
@@ -438,8 +439,7 @@ impl Leader {
     /// leader would move ahead with every append, and the follower could never join.
     fn holds_high_watermark(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
         self.isr.counts(replica.broker)
-            || (replica.eligible
-                && replica.key.is_some()
+            || (replica.is_wanted_in_isr()
                 && replica.counted(self.durability).is_some()
                 && replica.is_about_to_join(now))
     }

@@ -13,6 +13,8 @@ pub(super) struct ReplicaProgress {
     pub broker_epoch: BrokerEpoch,
     /// Whether the metadata allows it in the ISR.
     pub eligible: bool,
+    /// See [`ReplicaView::is_spare`](super::ReplicaView::is_spare).
+    pub is_spare: bool,
     /// The current subscription. Only its acks count.
     pub key: Option<SubscriptionKey>,
     /// The newest subscription so far. Messages of an earlier stream may arrive late and must not
@@ -75,6 +77,7 @@ impl ReplicaProgress {
             broker,
             broker_epoch,
             eligible,
+            is_spare: false,
             key: None,
             newest: None,
             probed_before: None,
@@ -87,6 +90,11 @@ impl ReplicaProgress {
             began_empty: false,
             blocked_until: MonotonicTime::default(),
         }
+    }
+
+    /// Whether it should join the ISR once it has caught up.
+    pub fn is_wanted_in_isr(&self) -> bool {
+        self.eligible && !self.is_spare && self.key.is_some()
     }
 
     /// Treats a new member of the ISR as caught up, so that it has a full

@@ -54,9 +54,8 @@ impl Leader {
     fn may_join(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
         replica.broker != self.me
             && !self.isr.counts(replica.broker)
-            && replica.eligible
+            && replica.is_wanted_in_isr()
             && replica.blocked_until <= now
-            && replica.key.is_some()
             && replica
                 .counted(self.durability)
                 .is_some_and(|offset| offset >= self.high_watermark && offset >= self.epoch_start)
@@ -73,7 +72,7 @@ impl Leader {
                 } else if self.isr.counts(r.broker) {
                     !r.eligible || r.disk_full || r.counted(self.durability).is_none_or(|offset| offset < self.log.end)
                 } else {
-                    r.eligible && r.key.is_some()
+                    r.is_wanted_in_isr()
                 }
             })
     }

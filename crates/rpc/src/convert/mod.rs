@@ -8,6 +8,7 @@ mod change;
 mod configs;
 mod deleted_topic;
 mod deletion;
+mod demotion;
 mod entry;
 mod link;
 mod partition;

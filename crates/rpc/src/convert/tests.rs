@@ -6,6 +6,7 @@ use raftsman_metadata::{
     Acl, BrokerRegistration, BrokerState, ConfigResource, Durability, Listener, MetadataEntry, MetadataRecord,
     Operation, PartitionChange, PartitionImage, RecoveryState, Resource,
 };
+use raftsman_metadata::{Demotion, SlowResource, Slowness};
 use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicId, TopicIdPartition, Uuid,
 };
@@ -178,6 +179,15 @@ fn remote_logs_and_deleted_topics_survive_conversion() {
         MetadataRecord::DropHolder { at, broker: BrokerId(3) },
         MetadataRecord::ForgetTopic { topic_id },
         MetadataRecord::SetGenerations { broker: BrokerId(3), generations: Arc::new([(DirectoryId::LOST, 7)].into()) },
+        MetadataRecord::SetDemotion { broker: BrokerId(3), demotion: None },
+        MetadataRecord::SetDemotion {
+            broker: BrokerId(3),
+            demotion: Some(Demotion {
+                slowness: Slowness { resource: SlowResource::Cpu, delay_ms: 300, peer_delay_ms: 2 },
+                quiet_period_ms: 20_000,
+                stays_in_sync: true,
+            }),
+        },
         MetadataRecord::MarkUndeleted { topic_id, partitions: 3 },
         MetadataRecord::SetAbandonedFolder { topic_id, deleted_at: Some(WallTime(0)) },
         MetadataRecord::SetAbandonedFolder { topic_id, deleted_at: None },

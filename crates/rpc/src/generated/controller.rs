@@ -93,6 +93,12 @@ pub struct BrokerHeartbeat {
     /// The sender's logs of partitions without a leader. Each is sent once on a stream.
     #[prost(message, repeated, tag = "7")]
     pub logs: ::prost::alloc::vec::Vec<LogReport>,
+    /// The longest flush since the last heartbeat. Absent if there was none, and from earlier versions.
+    #[prost(uint32, optional, tag = "20")]
+    pub flush_time_ms: ::core::option::Option<u32>,
+    /// How late the timer for this heartbeat fired. Absent if no timer caused it, and from earlier versions.
+    #[prost(uint32, optional, tag = "21")]
+    pub scheduling_delay_ms: ::core::option::Option<u32>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct LogReport {
@@ -266,6 +272,10 @@ pub struct PartitionIsr {
     /// and leader_epoch count then.
     #[prost(int32, optional, tag = "6")]
     pub log_epoch: ::core::option::Option<i32>,
+    /// The sender's replica is corrupt, and this one is not. A leader hands over to it; a follower
+    /// names its leader and leaves the ISR. Only at and leader_epoch count then.
+    #[prost(int32, optional, tag = "7")]
+    pub intact_replica: ::core::option::Option<i32>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct IsrMember {

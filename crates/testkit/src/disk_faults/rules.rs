@@ -20,6 +20,8 @@ pub enum DiskFiles {
     Logs,
     /// The controller's metadata log.
     Metadata,
+    /// The files under a directory of this name.
+    Under(&'static str),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +50,7 @@ impl DiskFault {
             DiskFiles::All => true,
             DiskFiles::Logs => !is_metadata,
             DiskFiles::Metadata => is_metadata,
+            DiskFiles::Under(name) => path.components().any(|part| part.as_os_str() == *name),
         };
         *of == call && is_one_of_them
     }

@@ -15,6 +15,7 @@ pub struct RunReport {
     /// Blocks of records that brokers read from the bucket for consumers.
     pub blocks_read: u64,
     pub undeletes: usize,
+    pub demotions: usize,
     /// How many times a broker has returned with old data.
     pub rollbacks: usize,
     /// The first rule that was broken, if one was.
@@ -42,6 +43,7 @@ pub fn run(scenario: &Scenario, shows: bool) -> RunReport {
         read,
         blocks_read: world.env.bucket.blocks_read,
         undeletes: world.observer.undeletes,
+        demotions: world.observer.demotions,
         rollbacks: world.old_data.count,
         violation,
     }

@@ -31,6 +31,7 @@ pub async fn handle(
         port: i32::from(endpoint.port),
         rack: broker.rack.as_deref().map(Str::copy_from),
         is_fenced: !view.is_alive(broker.id),
+        demotion_reason: image.demotions.get(&broker.id).map(|demotion| demotion.slowness.to_string().into()),
     };
     let mut brokers: Vec<DescribeClusterBroker> = view.brokers().map(describe).collect();
     if request.include_fenced_brokers {

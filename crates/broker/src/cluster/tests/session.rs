@@ -55,6 +55,14 @@ impl SessionObserver for Epochs {
         self.wants_fence.load(Ordering::Relaxed)
     }
 
+    fn take_longest_flush(&self) -> Option<std::time::Duration> {
+        None
+    }
+
+    fn is_comparable(&self) -> bool {
+        true
+    }
+
     fn has_missing(&self) -> bool {
         *self.missing.lock() != MissingReplicas::default()
     }

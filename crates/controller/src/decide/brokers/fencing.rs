@@ -32,7 +32,9 @@ pub(in crate::decide) fn fence_stalled(
 ) -> Result<Decision<()>, RequestError> {
     let image = context.image;
     let is_held_up = |topic: &TopicImage, partition: &PartitionImage| {
-        let others = partition.isr.iter().filter(|id| **id != broker.broker && image.is_active(**id)).count();
+        // A demoted broker rejoins the ISR as soon as it is needed.
+        let in_sync = partition.replicas.iter().filter(|id| partition.isr.contains(id) || image.is_demoted(**id));
+        let others = in_sync.filter(|id| **id != broker.broker && image.is_active(**id)).count();
         partition.has_replica(broker.broker) && others >= image.min_insync_replicas(topic, partition)
     };
     let helps = image.topics.values().any(|topic| topic.partitions.values().any(|state| is_held_up(topic, state)));

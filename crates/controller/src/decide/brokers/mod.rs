@@ -1,5 +1,6 @@
 //! Decisions about brokers, and what follows from them for partitions.
 
+pub(super) mod demotion;
 pub(super) mod directories;
 pub(super) mod fencing;
 pub(super) mod generations;

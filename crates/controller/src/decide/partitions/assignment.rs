@@ -109,8 +109,8 @@ pub(in crate::decide) fn create(
     draft.push(MetadataRecord::CreatePartition { topic_id, partition, state });
 }
 
-/// A new partition. All replicas that are active are in sync, and the first of them leads. At least
-/// one has to be active.
+/// A new partition. All replicas that are active are in sync, and the first of them that is not
+/// demoted leads. At least one has to be active.
 pub(in crate::decide) fn first_state(image: &MetadataImage, topic: &str, replicas: Vec<BrokerId>) -> PartitionImage {
     let isr: Vec<BrokerId> = replicas.iter().copied().filter(|id| image.is_active(*id)).collect();
     PartitionImage {
@@ -119,7 +119,7 @@ pub(in crate::decide) fn first_state(image: &MetadataImage, topic: &str, replica
         removing_replicas: Vec::new(),
         elr: Vec::new(),
         last_known_leader: None,
-        leader: isr.first().copied(),
+        leader: isr.iter().copied().min_by_key(|id| image.is_demoted(*id)),
         leader_epoch: LeaderEpoch(0),
         partition_epoch: PartitionEpoch(0),
         recovery_state: RecoveryState::Recovered,

@@ -45,7 +45,7 @@ pub struct LoadFigures {
 /// The next moves, at most as many as may begin now.
 pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<ProposedMove> {
     let most = MOVES_AT_ONCE.saturating_sub(moves_under_way(image));
-    if most == 0 || !is_fully_replicated(image) {
+    if most == 0 || image.demotions.keys().any(|id| image.is_active(*id)) || !is_fully_replicated(image) {
         return Vec::new();
     }
     let mut partitions: Vec<(usize, TopicIdPartition, &Arc<PartitionImage>)> = Vec::new();

@@ -122,7 +122,8 @@ impl Election<'_> {
 
     fn in_sync_candidate(&self, before: &PartitionImage, isr: &[BrokerId], wanted: &Target) -> Option<BrokerId> {
         let is_candidate = |id: &BrokerId| isr.contains(id) && (self.acceptable)(*id);
-        let preferred = wanted.leader.into_iter().chain(before.leader).find(is_candidate);
+        let wanted_leader = wanted.leader.filter(|id| !self.draft.image().is_demoted(*id));
+        let preferred = wanted_leader.into_iter().chain(before.leader).find(is_candidate);
         preferred.or_else(|| self.successor(before.replicas.iter().copied().filter(is_candidate)))
     }
 
@@ -135,12 +136,12 @@ impl Election<'_> {
     /// Orders candidates; the lowest is the best. Clients do not reconnect for several seconds to a
     /// broker that was down. So a broker that has just returned leads only if there is no other,
     /// and then the one that returned first. Otherwise the broker with the fewest leaderships is
-    /// chosen.
-    fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, usize) {
+    /// chosen, and a demoted one last.
+    fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, bool, usize) {
         if (self.context.is_just_back)(id) {
-            (true, self.draft.image().broker_epoch(id), 0)
+            (true, self.draft.image().broker_epoch(id), false, 0)
         } else {
-            (false, None, self.draft.leaderships(id))
+            (false, None, self.draft.image().is_demoted(id), self.draft.leaderships(id))
         }
     }
 

@@ -13,7 +13,9 @@ pub const LEADERS_MOVED_AT_ONCE: usize = 2000;
 pub fn is_imbalanced(image: &MetadataImage, partition: &PartitionImage) -> bool {
     partition.leader.is_some()
         && partition.preferred_replica() != partition.leader
-        && partition.preferred_replica().is_some_and(|id| partition.isr.contains(&id) && image.is_active(id))
+        && partition
+            .preferred_replica()
+            .is_some_and(|id| partition.isr.contains(&id) && image.is_active(id) && !image.is_demoted(id))
 }
 
 pub(in crate::decide) fn rebalance(context: &DecisionContext<'_>) -> Decision<()> {

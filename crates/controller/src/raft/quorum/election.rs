@@ -9,6 +9,9 @@
 //! would keep winning against the best one. A report by another member alone starts no election,
 //! because the leader may be alive.
 //!
+//! A leader whose node is demoted is replaced in the same way, because openraft cannot transfer a
+//! leadership.
+//!
 //! The times here are for controllers that are close to each other. `with_distance` extends them
 //! for distant ones.
 
@@ -43,6 +46,8 @@ const REOPEN: Duration = Duration::from_millis(20);
 /// How long a controller may take to accept a connection. A killed container never refuses one.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
 const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
+/// The time between attempts to replace a demoted leader. Each may interrupt its leadership.
+const HANDOVER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The role of a surviving member while the leader is replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,12 +64,12 @@ impl Quorum {
     /// Watches the current leader until Raft stops.
     pub async fn watch_leaders(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
-        let mut watched = None;
+        let (mut watched, mut handover_at) = (None, Instant::now());
         loop {
             let leader = self.other_leader(&metrics.borrow_and_update());
             let alive = match leader {
                 None => metrics.changed().await.is_ok(),
-                Some((id, node)) => self.follow(id, &node, &mut watched).await,
+                Some((id, node)) => self.follow(id, &node, &mut watched, &mut handover_at).await,
             };
             if !alive {
                 return;
@@ -78,13 +83,20 @@ impl Quorum {
     }
 
     /// Keeps a stream to the leader. Returns when another member leads, when this leader is dead
-    /// and replaced, or when the stream has to be opened again. Returns false when Raft has
+    /// or demoted and was replaced, or when the stream has to be opened again. Returns false when Raft has
     /// stopped.
-    async fn follow(&self, leader: RaftId, node: &QuorumNode, watched: &mut Option<RaftId>) -> bool {
+    async fn follow(
+        &self,
+        leader: RaftId,
+        node: &QuorumNode,
+        watched: &mut Option<RaftId>,
+        handover_at: &mut Instant,
+    ) -> bool {
         let mut metrics = self.metrics();
         let is_other_member = tokio::select! {
             is_other_member = self.hold_stream(leader, node, watched) => is_other_member,
             () = self.leader_suspected.notified() => false,
+            () = self.handover_is_due(node, *handover_at) => false,
             changed = metrics.wait_for(|m| m.current_leader != Some(leader)) => return changed.is_ok(),
         };
         // If the leader lost its disk, a new member answers at its address.
@@ -95,10 +107,31 @@ impl Quorum {
                 node.node_id
             );
             self.replace(leader).await;
+        } else if Instant::now() >= *handover_at && self.should_take_over_from(node) {
+            if self.own_role(leader, self.with_distance(BEST_MEMBER_TIMEOUT)).await != Role::Watch {
+                tracing::info!("the active controller, node {}, is demoted: electing another one", node.node_id);
+                self.replace(leader).await;
+            }
+            *handover_at = Instant::now() + HANDOVER_INTERVAL;
         } else {
             tokio::time::sleep(REOPEN).await;
         }
         true
+    }
+
+    fn is_demoted(&self) -> bool {
+        self.feed.image().is_demoted(self.node_id())
+    }
+
+    fn should_take_over_from(&self, leader: &QuorumNode) -> bool {
+        self.feed.image().is_demoted(leader.node_id) && !self.is_demoted()
+    }
+
+    /// Returns when this member should replace a demoted leader, but not before `earliest`.
+    async fn handover_is_due(&self, leader: &QuorumNode, earliest: Instant) {
+        tokio::time::sleep_until(earliest).await;
+        let mut versions = self.feed.watch_version();
+        while !self.should_take_over_from(leader) && versions.changed().await.is_ok() {}
     }
 
     async fn is_dead_everywhere(&self, node: &QuorumNode) -> bool {
@@ -268,7 +301,7 @@ impl Quorum {
     }
 
     /// Calls an election at once if this controller loses its leadership and no other leader is
-    /// known. Raft would wait for a full timeout.
+    /// known. Raft would wait for a full timeout, and on a demoted node it should.
     pub async fn elect_after_lost_leadership(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
         let mut led = false;
@@ -277,7 +310,11 @@ impl Quorum {
                 let metrics = metrics.borrow_and_update();
                 (metrics.state, metrics.current_leader)
             };
-            if led && matches!(state, ServerState::Follower | ServerState::Candidate) && leader.is_none() {
+            if led
+                && matches!(state, ServerState::Follower | ServerState::Candidate)
+                && leader.is_none()
+                && !self.is_demoted()
+            {
                 self.elect().await;
             }
             led = state == ServerState::Leader;

@@ -78,6 +78,7 @@ pub fn record(image: &MetadataImage, record: &MetadataRecord) -> String {
         MetadataRecord::SetGenerations { broker, generations } => {
             format!("SetGenerations {broker} {:?}", Vec::from_iter(generations.values()))
         }
+        MetadataRecord::SetDemotion { broker, demotion } => format!("SetDemotion {broker} {demotion:?}"),
         MetadataRecord::UnregisterBroker { broker, .. } => format!("UnregisterBroker {broker}"),
         MetadataRecord::FenceBroker { broker, .. } => format!("FenceBroker {broker}"),
         MetadataRecord::UnfenceBroker { broker, .. } => format!("UnfenceBroker {broker}"),

@@ -2,6 +2,7 @@
 
 import { copy, h } from './dom.js';
 import { bytes, duration, number, plural, time } from './format.js';
+import { followIntegrity, integritySection, integrityVerdict } from './integrity.js';
 import { live, now, onChange } from './live.js';
 import { bar, fact, link, loading, stale, trouble } from './pieces.js';
 import { ask } from './server.js';
@@ -23,6 +24,7 @@ export function cluster(page) {
     const links = live.cluster?.hasLinks ? (await ask('links', {}, { signal: page.signal })).links : [];
     brokenLinks = links.filter(({ problems }) => problems.length).map(({ name }) => name);
   });
+  const integrity = followIntegrity(page);
   const ticking = setInterval(() => live.cluster?.brokers.some(broker => broker.state === 'down') && page.redraw(), 1000);
   page.signal.addEventListener('abort', () => clearInterval(ticking));
   return () => {
@@ -30,7 +32,7 @@ export function cluster(page) {
     // The notice above says what is wrong.
     if (!state) return live.lostAt ? null : loading();
     return [
-      headline({ ...state, brokenLinks }),
+      headline({ ...state, brokenLinks, integrity }),
       h('section', { 'aria-label': 'Brokers' }, brokerTable(state, disks), legend(state)),
       moves.length > 0 && h('section', {}, h('h2', {}, 'Ongoing reassignments'), moveList(moves, state.moving)),
       h('div.columns', {},
@@ -50,6 +52,8 @@ function verdict(state) {
     return ['bad', down.length ? who : `${plural(state.leaderless, 'partition')} offline`,
       [`${plural(state.leaderless, 'partition')} can be neither read nor written until a broker with their records is back: `, names, more, '.']];
   }
+  const integrity = integrityVerdict(state.integrity);
+  if (integrity?.[0] === 'bad') return integrity;
   if (state.readOnly > 0) {
     return ['bad', down.length ? who : 'Too few replicas in sync',
       [`${plural(state.readOnly, 'partition')} can be read, but reject writes with acks=all: `, names, more, '.']];
@@ -58,15 +62,20 @@ function verdict(state) {
     const missing = state.underReplicated ? ` ${plural(state.underReplicated, 'partition has', 'partitions have')} an out-of-sync replica.` : '';
     return ['warn', who, `Clients can read and write everything.${missing}`];
   }
+  const slow = state.brokers.find(broker => broker.demotionReason);
+  if (slow) return ['warn', `Broker ${slow.id} is slow`, [demotion(slow), ' Clients can read and write everything.']];
   if (state.underReplicated > 0) {
     return ['warn', 'Replicas are catching up', `${plural(state.underReplicated, 'partition is', 'partitions are')} under-replicated. Clients can read and write everything.`];
   }
+  if (integrity) return integrity;
   if (state.brokenLinks.length) {
     return ['warn', 'A cluster link needs attention', ['Mirror topics may be out of date: ', h('a', { href: '#/links' }, state.brokenLinks.join(', ')), '.']];
   }
   if (state.moving > 0) return ['good', 'Partitions are moving', 'All other replicas are in sync. Clients can read and write everything.'];
   return ['good', 'All is well', 'Every replica is in sync.'];
 }
+
+const demotion = broker => `It is demoted because ${broker.demotionReason}. It leads ${plural(broker.leaders, 'partition')}, and ${number(broker.behind)} of its replicas are outside the ISR.`;
 
 function headline(state) {
   const [tone, title, meaning] = verdict(state);
@@ -89,6 +98,7 @@ function brokerTable(state, disks) {
       broker.id === state.node && h('span.tag.plain', { title: 'This page comes from here' }, 'this page'),
       broker.rack && h('span.tag.plain', {}, `rack ${broker.rack}`),
       broker.state === 'stopping' && h('span.tag.warn', {}, 'stopping'),
+      broker.demotionReason && h('span.tag.warn', { title: demotion(broker) }, 'demoted'),
       broker.failedDirectories > 0 && h('span.tag.bad', {}, plural(broker.failedDirectories, 'failed disk')),
       broker.kafka !== state.kafka && broker.kafka && h('span.tag.plain', {}, `Kafka ${broker.kafka.split('-')[0]}`),
     ];
@@ -150,6 +160,8 @@ const SENTENCES = {
     event.leaderless > 0 && `; ${plural(event.leaderless, 'partition has', 'partitions have')} no leader`]],
   'broker-up': event => ['good', `Broker ${event.broker} is up`],
   'broker-stopping': event => ['', `Broker ${event.broker} is being stopped`],
+  'broker-demoted': event => ['warn', `Broker ${event.broker} was demoted because ${event.reason}`],
+  'broker-restored': event => ['good', `Broker ${event.broker} is no longer demoted`],
   'broker-removed': event => ['', `Broker ${event.broker} was removed from the cluster`],
   controller: event => ['', `Node ${event.node} is the controller now`],
   contact: event => event.is_there ? ['good', 'This node reconnected to the controllers'] : ['bad', 'This node lost its connection to the controllers'],
@@ -195,6 +207,7 @@ export function broker(page, id) {
     directories = answer.brokers.find(({ broker }) => String(broker) === id)?.directories ?? [];
     settings ??= (await ask('broker-settings', { id }, { signal: page.signal })).settings;
   });
+  const integrity = followIntegrity(page);
   onChange(() => page.redraw(), page.signal);
   return () => {
     const state = live.cluster;
@@ -206,10 +219,12 @@ export function broker(page, id) {
       h('header.headline', {},
         h('p.crumb', {}, h('a', { href: '#/' }, 'Cluster')),
         h('h1', { class: found.state === 'up' ? 'good' : 'bad' }, `Broker ${id} is ${word}`),
+        found.demotionReason && h('p', {}, demotion(found)),
         h('dl.facts', {}, fact('Address', found.address), fact('Leads', plural(found.leaders, 'partition')),
           fact('Replicas', number(found.replicas)), fact('Behind', number(found.behind)), found.rack && fact('Rack', found.rack))),
       found.state !== 'down' && stale(page),
       !isHidden && h('section', {}, h('h2', {}, 'Disks'), directories === null ? loading() : directoryTable(directories, found)),
+      integritySection(integrity.find(({ broker }) => String(broker) === id)),
       settings && h('section', {}, h('h2', {}, 'Settings'), settingsList(page, settings, 'this broker')),
     ];
   };

@@ -5,7 +5,7 @@ use raftsman_controller::decide::{
     AlterPartition, AssignDirectories, BrokerReference, DirectoryAssignment, PartitionIsr, RegisterBroker, Reply,
     Request,
 };
-use raftsman_controller::heartbeat::Heartbeat;
+use raftsman_controller::heartbeat::{Delays, Heartbeat};
 use raftsman_metadata::{Listener, features};
 use raftsman_replica::{HeartbeatAnswer, IsrChange, IsrChangeFailure, IsrChangeResult};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, MonotonicTime, TopicIdPartition};
@@ -35,6 +35,9 @@ pub(super) struct Lifecycle {
     pub may_shut_down: bool,
     session: Option<ControllerSession>,
     heartbeats_run: bool,
+    heartbeat_due: Option<MonotonicTime>,
+    /// How late the heartbeat timer fired, until that is reported.
+    scheduling_delay: Option<Duration>,
 }
 
 #[derive(Debug)]
@@ -57,6 +60,8 @@ impl Lifecycle {
             may_shut_down: false,
             session: None,
             heartbeats_run: false,
+            heartbeat_due: None,
+            scheduling_delay: None,
         }
     }
 
@@ -197,10 +202,12 @@ impl BrokerProcess {
 
     pub(super) fn heartbeat_is_due(&mut self, env: &mut Environment) {
         self.set_timer(env, HEARTBEAT, NodeTimer::Heartbeat);
+        let now = self.now();
+        self.lifecycle.scheduling_delay =
+            self.lifecycle.heartbeat_due.replace(now + HEARTBEAT).map(|due| now.since(due));
         if !self.lifecycle.registered {
             return;
         }
-        let now = self.now();
         match &self.lifecycle.session {
             None => self.open_session(env),
             Some(session) if now.since(session.last_reply) > self.setup.session_timeout => {
@@ -228,6 +235,7 @@ impl BrokerProcess {
             offline_directories: self.link.offline().into_iter().collect(),
             generations: self.replicas.manager().generations(),
             logs: Vec::new(),
+            delays: self.delays(),
         };
         let me = self.me();
         let Some(session) = self.lifecycle.session.as_mut().filter(|session| session.stands) else { return };
@@ -236,6 +244,13 @@ impl BrokerProcess {
             heartbeat.logs = self.replicas.manager().take_log_reports();
             env.send(session.connection, me, Frame::Heartbeat(heartbeat));
         }
+    }
+
+    fn delays(&mut self) -> Delays {
+        let manager = self.replicas.manager();
+        let flush_ms = manager.take_longest_flush().map(|took| took.as_millis() as u32);
+        let scheduling_ms = self.lifecycle.scheduling_delay.take().map(|delay| delay.as_millis() as u32);
+        if manager.is_comparable() { Delays { flush_ms, scheduling_ms } } else { Delays::default() }
     }
 
     pub(super) fn ask_for_isr(&mut self, env: &mut Environment) {
@@ -297,5 +312,6 @@ fn partition_isr(change: IsrChange) -> PartitionIsr {
         new_isr: change.new_isr.into_iter().map(member).collect(),
         recovered: change.recovered,
         log_epoch: change.log_epoch,
+        intact_replica: change.intact_replica,
     }
 }

@@ -125,6 +125,8 @@ pub(crate) struct BrokerProcess {
     flushes: Vec<Flush>,
     cleaning: Option<Cleaning>,
     stalled: bool,
+    /// How much longer each group commit takes.
+    pub sync_delay: Duration,
     streams: BTreeMap<BrokerId, LeaderConnection>,
     accepted: BTreeMap<ConnectionId, AcceptedStream>,
     produces: Vec<PendingProduce>,
@@ -175,6 +177,7 @@ impl BrokerProcess {
             flushes: Vec::new(),
             cleaning: None,
             stalled: false,
+            sync_delay: Duration::ZERO,
             streams: BTreeMap::new(),
             accepted: BTreeMap::new(),
             produces: Vec::new(),
@@ -361,7 +364,7 @@ impl BrokerProcess {
             self.flushes = self.replicas.begin_flush();
             if !self.flushes.is_empty() && !self.stalled {
                 let us = env.between(40, self.setup.sync_us_max.max(41));
-                self.set_timer(env, Duration::from_micros(us), NodeTimer::Flushed);
+                self.set_timer(env, Duration::from_micros(us) + self.sync_delay, NodeTimer::Flushed);
             }
         }
         self.take_up_requests(env);

@@ -337,6 +337,10 @@ pub(crate) enum NemesisEvent {
     NetworkWell,
     /// A disk syncs again.
     DiskWell(i32),
+    /// A disk syncs at its normal speed again.
+    DiskFast(i32),
+    /// A starved process is paused, this many more times.
+    Starve { node: i32, pauses: u64 },
     /// Checks whether a node that is shutting down may stop.
     Stopping { node: i32, life: u64, until_ms: u64 },
     /// A new machine starts a broker.

@@ -62,6 +62,9 @@ pub(crate) struct Observer {
     pub log_starts: LogStarts,
     pub remote_logs: RemoteLogs,
     pub undeletes: usize,
+    pub demotions: usize,
+    /// See `Scenario::is_only_slow`.
+    pub is_only_slow: bool,
     pub rollbacks: BTreeMap<i32, Rollback>,
     /// Which records the topics keep, and where: by name, and by id once they exist.
     plans: BTreeMap<String, (Cleanup, Tiering)>,
@@ -171,6 +174,10 @@ impl Observer {
             self.check_remote_logs(&before, image, bucket)?;
             self.undeletes += before.deleted_topics.keys().filter(|id| image.topic(**id).is_some()).count();
             image_rules::check(&before, image)?;
+            self.demotions += image.demotions.keys().filter(|id| !before.is_demoted(**id)).count();
+            if self.is_only_slow {
+                super::metadata::demotions::check(&before, image)?;
+            }
             let ats: Vec<TopicIdPartition> = self.truth.partitions().map(|(at, _)| *at).collect();
             for at in ats {
                 self.check_candidates(at)?;

@@ -55,6 +55,10 @@ pub enum Fault {
     LoseTail,
     /// A broker starts once on an empty disk, and then gets its own disk back.
     StartEmpty,
+    /// Each sync of a broker's logs takes hundreds of milliseconds, for several seconds.
+    SlowDisk,
+    /// A process runs for only 100 ms at a time, for several seconds.
+    SlowCpu,
 }
 
 impl Fault {
@@ -64,6 +68,9 @@ impl Fault {
 
     /// The faults after which a broker returns with old data.
     pub const OLD_DATA: &[Fault] = &[Fault::RollBack, Fault::LoseTail, Fault::StartEmpty];
+
+    /// The faults that make a node slow without stopping it. No seed chooses them by itself.
+    pub const SLOW_NODES: &[Fault] = &[Fault::SlowDisk, Fault::SlowCpu];
 
     /// All others.
     pub const ALL: &[Fault] = &[
@@ -98,7 +105,7 @@ impl FromStr for Fault {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Fault, String> {
-        let all = [Fault::ALL, Fault::CONTROLLER_FAULTS, Fault::OLD_DATA].concat();
+        let all = [Fault::ALL, Fault::CONTROLLER_FAULTS, Fault::OLD_DATA, Fault::SLOW_NODES].concat();
         let found = all.iter().find(|fault| fault.to_string() == text);
         found.copied().ok_or_else(|| format!("{text} is no fault: one of {all:?}"))
     }

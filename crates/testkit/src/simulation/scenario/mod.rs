@@ -141,6 +141,14 @@ impl Scenario {
 }
 
 impl Scenario {
+    /// Whether slowness is the only reason for a replica to leave an ISR.
+    pub(crate) fn is_only_slow(&self) -> bool {
+        let changes_replicas = self.reshapes || self.moves || self.outlives_controllers;
+        !self.faults.is_empty()
+            && self.faults.iter().all(|fault| Fault::SLOW_NODES.contains(fault))
+            && !changes_replicas
+    }
+
     /// The lowest `min.insync.replicas` of any topic. With `durability=written` and a value of `n`,
     /// `n - 1` replicas may lose power without a loss; with 1 a single power cut could lose data.
     pub(crate) fn min_insync_least(&self) -> i32 {

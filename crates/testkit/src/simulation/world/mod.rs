@@ -9,6 +9,7 @@ mod node;
 mod old_data;
 mod settling;
 mod shares;
+mod slow_nodes;
 mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +49,8 @@ pub(crate) struct World {
     pub history: RunHistory,
     /// Whether the faults are over.
     pub faults_over: bool,
+    /// The nodes that are short of CPU.
+    pub starved: std::collections::BTreeSet<i32>,
     pub final_outage: FinalOutage,
     pub faults_struck: u32,
     /// Nodes that lost power so far.
@@ -75,6 +78,7 @@ impl World {
             observer: Observer::default(),
             history: RunHistory::default(),
             faults_over: false,
+            starved: Default::default(),
             final_outage: FinalOutage::default(),
             faults_struck: 0,
             power_cuts: BTreeSet::new(),
@@ -124,6 +128,7 @@ impl World {
         let queues = self.topics_of_share_groups();
         let kept = [self.topics_of_groups(), self.topics_of_transactions(), queues.clone()].concat();
         self.observer.expect_topics(topics.iter().chain(&kept));
+        self.observer.is_only_slow = self.scenario.is_only_slow();
         let admin = Admin::new(next, topics.clone(), kept.clone(), &self.scenario);
         self.clients.insert(next, Client::Admin(admin));
         for _ in 0..self.scenario.producers {
@@ -288,6 +293,7 @@ impl World {
         let nodes: Vec<i32> = self.nodes.keys().copied().collect();
         for node in nodes {
             self.stall(node, false);
+            self.slow_down_disk(node, Duration::ZERO);
             self.resume(node);
             self.set_drift(node, 0);
         }

@@ -39,6 +39,8 @@ impl World {
             NemesisEvent::ControllersGoOn => self.resume_controllers(),
             NemesisEvent::NetworkWell => self.network_well(),
             NemesisEvent::DiskWell(node) => self.stall(node, false),
+            NemesisEvent::DiskFast(node) => self.slow_down_disk(node, Duration::ZERO),
+            NemesisEvent::Starve { node, pauses } => self.starve(node, pauses),
             NemesisEvent::Stopping { node, life, until_ms } => self.stop_when_allowed(node, life, until_ms),
             NemesisEvent::Join => self.join_new_broker(),
             NemesisEvent::Unregister => self.unregister_some_broker(),
@@ -113,6 +115,7 @@ impl World {
                 self.set_drift(node, ppm);
             }
             Fault::ClockJump => self.jump_clocks(node),
+            Fault::SlowDisk | Fault::SlowCpu => self.slow_down(fault, node),
             Fault::RollBack => self.roll_back(node),
             Fault::LoseTail => self.lose_tail(node),
             Fault::StartEmpty => self.start_empty(node),

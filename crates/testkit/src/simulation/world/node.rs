@@ -38,6 +38,8 @@ pub(crate) struct SimNode {
     /// Events that arrived for the controller while it was paused and the broker was not.
     pub controller_backlog: Option<Vec<Event>>,
     pub stalled: bool,
+    /// How much longer each sync of its logs takes.
+    pub sync_delay: Duration,
 }
 
 pub(crate) struct Process {
@@ -70,6 +72,7 @@ impl World {
             backlog: None,
             controller_backlog: None,
             stalled: false,
+            sync_delay: Duration::ZERO,
         };
         self.nodes.insert(id, node);
     }
@@ -131,7 +134,8 @@ impl World {
             listening.insert(Endpoint::Controller(id), life);
         }
         node.process = Some(Process { broker, controller });
-        let stalled = node.stalled;
+        let (stalled, sync_delay) = (node.stalled, node.sync_delay);
+        self.slow_down_disk(id, sync_delay);
         if stalled {
             self.stall(id, true);
         }

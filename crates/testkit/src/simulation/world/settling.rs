@@ -12,6 +12,9 @@ impl World {
     /// Describes something that has not settled yet, if there is anything.
     pub(super) fn unsettled(&self) -> Option<String> {
         let image = self.observer.image();
+        if !image.demotions.is_empty() {
+            return Some(format!("brokers are still demoted: {:?}", image.demotions));
+        }
         for (id, node) in &self.nodes {
             let Some(process) = &node.process else { return Some(format!("node {id} is down")) };
             if !process.broker.is_unfenced() {

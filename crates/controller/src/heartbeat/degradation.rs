@@ -1,0 +1,248 @@
+//! Finds brokers that are much slower than the others, and decides when their demotions end. A pure
+//! state machine.
+//!
+//! Heartbeats carry each broker's own flush time and scheduling delay. Round trips play no part, so a
+//! distant broker is not slow. Once in each round, a broker's median is compared with the other
+//! brokers' medians, so a load or an overloaded host that all of them share demotes nobody.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raftsman_metadata::{Demotion, MetadataImage, SlowResource, Slowness, StaticSettings};
+use raftsman_settings::node::{BROKER_DEMOTION_ENABLE, BROKER_DEMOTION_THRESHOLD_MS};
+use raftsman_types::{BrokerId, MonotonicTime};
+
+use crate::decide::{BrokerReference, why_not_demotable};
+
+const ROUND: Duration = Duration::from_secs(1);
+/// The number of consecutive slow rounds that demote a broker.
+const SLOW_ROUNDS: u32 = 3;
+/// How many times slower than its peers a broker has to be.
+const SLOW_FACTOR: u32 = 5;
+/// A demoted broker has not recovered while it exceeds half the threshold and its peers by this factor,
+/// for this many consecutive rounds.
+const UNRECOVERED_FACTOR: u32 = 2;
+const UNRECOVERED_ROUNDS: u32 = 2;
+/// With a single peer, there is no majority that says what is normal.
+const MIN_PEERS: usize = 2;
+/// How long a peer's value counts. A slow flush is reported later than its peers' fast ones.
+const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
+/// Slow rounds are consecutive if only rounds without a value are between them, for at most this long.
+const STREAK_GAP_MAX: Duration = Duration::from_secs(30);
+const SAMPLES_MAX: usize = 64;
+
+const FIRST_QUIET_PERIOD_MS: u32 = 10_000;
+const QUIET_PERIOD_MAX_MS: u32 = 640_000;
+/// A demotion within this time after the previous one has ended is a relapse.
+const RELAPSE_WINDOW: Duration = Duration::from_secs(3600);
+
+/// A process that waits for the CPU also seems to flush slowly, so the CPU is checked first.
+const RESOURCES: [SlowResource; 2] = [SlowResource::Cpu, SlowResource::Disk];
+
+/// What a broker has measured since its last heartbeat.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Delays {
+    /// The longest flush that acks could wait for.
+    pub flush_ms: Option<u32>,
+    /// How late the timer for this heartbeat fired.
+    pub scheduling_ms: Option<u32>,
+}
+
+/// `Demote` and `Restore` are repeated in each round until the metadata shows them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DegradationEffect {
+    Demote(BrokerReference, Demotion),
+    Restore(BrokerId),
+    /// The broker has become slow, but is not demoted, for this reason.
+    Tolerate(BrokerId, Slowness, &'static str),
+}
+
+#[derive(Debug, Default)]
+pub struct Degradation {
+    round_ends: Option<MonotonicTime>,
+    brokers: BTreeMap<BrokerReference, Measurements>,
+    /// When the last demotion of each broker ended, and its quiet period.
+    ended: BTreeMap<BrokerId, (MonotonicTime, u32)>,
+}
+
+#[derive(Debug, Default)]
+struct Measurements {
+    /// In the order of `RESOURCES`.
+    series: [Series; 2],
+    /// Since when a demoted broker has worked normally.
+    quiet_since: Option<MonotonicTime>,
+    is_tolerated: bool,
+}
+
+#[derive(Debug, Default)]
+struct Series {
+    samples: Vec<u32>,
+    /// The medians of the last two rounds that had samples, the latest first.
+    medians: [Option<(MonotonicTime, u32)>; 2],
+    slow_rounds: u32,
+}
+
+impl Series {
+    fn close_round(&mut self, now: MonotonicTime) {
+        let Some(median) = upper_median(std::mem::take(&mut self.samples)) else { return };
+        if self.medians[0].is_some_and(|(at, _)| now.since(at) > STREAK_GAP_MAX) {
+            self.slow_rounds = 0;
+        }
+        self.medians = [Some((now, median)), self.medians[0]];
+    }
+
+    fn current(&self, now: MonotonicTime) -> Option<u32> {
+        self.medians[0].filter(|(at, _)| *at == now).map(|(_, median)| median)
+    }
+
+    /// The value that others are compared with. The worse of two rounds covers a shared hiccup that the
+    /// brokers report in different rounds.
+    fn as_peer(&self, now: MonotonicTime) -> Option<u32> {
+        let recent = self.medians.iter().flatten().filter(|(at, _)| now.since(*at) <= PEER_VALUE_LIFETIME);
+        recent.map(|(_, median)| *median).max()
+    }
+}
+
+impl Degradation {
+    /// Compares two successive images. Every controller does, so the next active one knows of relapses.
+    pub fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
+        for (id, demotion) in before.demotions.iter().filter(|(id, _)| !after.is_demoted(**id)) {
+            self.ended.insert(*id, (now, demotion.quiet_period_ms));
+        }
+        self.ended.retain(|_, (at, _)| now.since(*at) < RELAPSE_WINDOW);
+    }
+
+    /// The controller no longer gets heartbeats.
+    pub fn forget_measurements(&mut self) {
+        self.round_ends = None;
+        self.brokers.clear();
+    }
+
+    /// Takes the delays of a heartbeat. Returns the effects if it ends a round. `file` has the settings
+    /// of this controller.
+    pub fn heartbeat(
+        &mut self,
+        now: MonotonicTime,
+        (image, file): (&MetadataImage, &StaticSettings),
+        sender: BrokerReference,
+        delays: Delays,
+    ) -> Option<Vec<DegradationEffect>> {
+        if is_serving(image, sender) {
+            let measurements = self.brokers.entry(sender).or_default();
+            for (series, sample) in measurements.series.iter_mut().zip([delays.scheduling_ms, delays.flush_ms]) {
+                series.samples.extend(sample.filter(|_| series.samples.len() < SAMPLES_MAX));
+            }
+        }
+        if now < *self.round_ends.get_or_insert(now + ROUND) {
+            return None;
+        }
+        self.round_ends = Some(now + ROUND);
+        Some(self.close_round(now, image, file))
+    }
+
+    fn close_round(
+        &mut self,
+        now: MonotonicTime,
+        image: &MetadataImage,
+        file: &StaticSettings,
+    ) -> Vec<DegradationEffect> {
+        let is_enabled =
+            image.cluster_setting(BROKER_DEMOTION_ENABLE).or_else(|| BROKER_DEMOTION_ENABLE.value_in(file));
+        let threshold_ms =
+            image.cluster_setting(BROKER_DEMOTION_THRESHOLD_MS).or_else(|| BROKER_DEMOTION_THRESHOLD_MS.value_in(file));
+        let threshold_ms = threshold_ms.map_or(u32::MAX, i32::unsigned_abs);
+        self.brokers.retain(|broker, _| is_serving(image, *broker));
+        self.brokers.values_mut().flat_map(|it| &mut it.series).for_each(|series| series.close_round(now));
+        let mut slow: Vec<(BrokerReference, Slowness)> = Vec::new();
+        for broker in Vec::from_iter(self.brokers.keys().copied()) {
+            let [cpu, disk] = [0, 1].map(|resource| self.compare(now, image, (broker, resource), threshold_ms));
+            slow.extend(cpu.or(disk).map(|slowness| (broker, slowness)));
+        }
+        let mut effects = self.restorations(now, image, &slow, is_enabled == Some(true));
+        slow.retain(|(broker, _)| !image.is_demoted(broker.broker));
+        slow.sort_by_key(|(_, slowness)| Reverse(slowness.delay_ms));
+        for (broker, slowness) in slow {
+            let disabled = (is_enabled != Some(true)).then_some("broker.demotion.enable is false");
+            let Some(reason) = disabled.or_else(|| why_not_demotable(image, broker.broker)) else {
+                let quiet_period_ms = self.next_quiet_period_ms(now, broker.broker);
+                effects.push(DegradationEffect::Demote(
+                    broker,
+                    Demotion { slowness, quiet_period_ms, stays_in_sync: false },
+                ));
+                break;
+            };
+            if self.brokers.get_mut(&broker).is_some_and(|it| !std::mem::replace(&mut it.is_tolerated, true)) {
+                effects.push(DegradationEffect::Tolerate(broker.broker, slowness, reason));
+            }
+        }
+        for measurements in self.brokers.values_mut() {
+            measurements.is_tolerated &= measurements.series.iter().any(|series| series.slow_rounds > 0);
+        }
+        effects
+    }
+
+    /// Counts this round for one resource of a broker. Returns how slow the broker is, if it has been so
+    /// for enough rounds.
+    fn compare(
+        &mut self,
+        now: MonotonicTime,
+        image: &MetadataImage,
+        (broker, resource): (BrokerReference, usize),
+        threshold_ms: u32,
+    ) -> Option<Slowness> {
+        let delay_ms = self.brokers.get(&broker)?.series[resource].current(now)?;
+        let peers = self.brokers.iter().filter(|(peer, _)| **peer != broker && !image.is_demoted(peer.broker));
+        let peers = Vec::from_iter(peers.filter_map(|(_, peer)| peer.series[resource].as_peer(now)));
+        let has_peers = peers.len() >= MIN_PEERS;
+        let peer_delay_ms = upper_median(peers).unwrap_or(0);
+        let exceeds = |least_ms: u32, factor: u32| delay_ms >= least_ms.max(peer_delay_ms.saturating_mul(factor));
+        let (is_slow, rounds) = match image.is_demoted(broker.broker) {
+            true => (exceeds(threshold_ms.div_ceil(2), UNRECOVERED_FACTOR), UNRECOVERED_ROUNDS),
+            false => (has_peers && exceeds(threshold_ms, SLOW_FACTOR), SLOW_ROUNDS),
+        };
+        let series = &mut self.brokers.get_mut(&broker)?.series[resource];
+        series.slow_rounds = if is_slow { series.slow_rounds.saturating_add(1) } else { 0 };
+        (series.slow_rounds >= rounds).then_some(Slowness { resource: RESOURCES[resource], delay_ms, peer_delay_ms })
+    }
+
+    fn restorations(
+        &mut self,
+        now: MonotonicTime,
+        image: &MetadataImage,
+        slow: &[(BrokerReference, Slowness)],
+        is_enabled: bool,
+    ) -> Vec<DegradationEffect> {
+        if !is_enabled {
+            return image.demotions.keys().copied().map(DegradationEffect::Restore).collect();
+        }
+        let mut effects = Vec::new();
+        for (broker, measurements) in &mut self.brokers {
+            let Some(demotion) = image.demotions.get(&broker.broker) else {
+                measurements.quiet_since = None;
+                continue;
+            };
+            let is_slow = slow.iter().any(|(other, _)| other == broker);
+            let quiet_since = measurements.quiet_since.filter(|_| !is_slow).unwrap_or(now);
+            measurements.quiet_since = Some(quiet_since);
+            if now.since(quiet_since) >= Duration::from_millis(demotion.quiet_period_ms.into()) {
+                effects.push(DegradationEffect::Restore(broker.broker));
+            }
+        }
+        effects
+    }
+
+    fn next_quiet_period_ms(&self, now: MonotonicTime, broker: BrokerId) -> u32 {
+        let relapse = self.ended.get(&broker).filter(|(at, _)| now.since(*at) < RELAPSE_WINDOW);
+        relapse.map_or(FIRST_QUIET_PERIOD_MS, |(_, last_ms)| last_ms.saturating_mul(2).min(QUIET_PERIOD_MAX_MS))
+    }
+}
+
+fn is_serving(image: &MetadataImage, broker: BrokerReference) -> bool {
+    image.is_active(broker.broker) && image.broker_epoch(broker.broker) == Some(broker.broker_epoch)
+}
+
+fn upper_median(mut values: Vec<u32>) -> Option<u32> {
+    values.sort_unstable();
+    values.get(values.len() / 2).copied()
+}

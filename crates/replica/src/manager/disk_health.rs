@@ -1,0 +1,89 @@
+//! What heartbeats report about slow and stalled disks, and the failure of a directory whose disk hangs.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use raftsman_types::MonotonicTime;
+use tokio::sync::watch;
+
+use crate::ReplicaManager;
+use crate::partition::core::{Core, Directory};
+
+impl ReplicaManager {
+    /// The longest flush since the last call that acks could wait for.
+    pub fn take_longest_flush(&self) -> Option<Duration> {
+        let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
+        online.filter_map(|directory| directory.disk.take_longest_flush()).max()
+    }
+
+    /// Whether the controller may compare this broker's delays with those of the others. Catching up
+    /// after a start makes flushes long, and a demotion would keep the broker from becoming ready.
+    pub fn is_comparable(&self) -> bool {
+        let has_unusable_disk = || self.offline_directories() > 0 || !self.full_directories().is_empty();
+        self.inner.awaited.is_empty() || (has_unusable_disk() && self.catching_up() == Some(0))
+    }
+
+    /// Whether the disk of an online log directory has stopped answering. This broker's replicas
+    /// then delay every acknowledgement that depends on them, so other replicas should take over.
+    pub fn has_stalled_disk(&self) -> bool {
+        let now = self.inner.core.now();
+        let directories = self.inner.directories.iter().filter(|directory| !directory.is_offline());
+        // Checks every disk and does not stop at the first stalled one, because each check also
+        // logs a change.
+        let stalled = directories.filter(|directory| directory.disk.is_stalled(now, &directory.path));
+        let stalled = stalled.count() > 0;
+        self.fail_waiters_of_stuck_writes();
+        self.fail_hung_directories(now);
+        stalled || self.inner.directories.iter().any(|directory| directory.may_block_threads.load(Ordering::Acquire))
+    }
+
+    /// Becomes true when a write has blocked for so long that the disk counts as stalled, and false
+    /// when it returns. Meanwhile the writing thread is blocked, with every task on it.
+    pub fn stuck_writes(&self) -> watch::Receiver<bool> {
+        self.inner.stuck_writes.subscribe()
+    }
+
+    /// Fails the requests that wait on replicas in directories with a blocked write. Repeated at
+    /// every check.
+    fn fail_waiters_of_stuck_writes(&self) {
+        let is_stuck = |directory: &Arc<Directory>| !directory.is_offline() && directory.disk.is_write_stuck();
+        let any = self.inner.directories.iter().any(is_stuck);
+        if any {
+            for partition in self.inner.replicas().iter().filter(|partition| is_stuck(partition.directory())) {
+                partition.fail_waiters();
+            }
+        }
+        self.inner.stuck_writes.send_if_modified(|stuck| std::mem::replace(stuck, any) != any);
+    }
+
+    /// Fails each directory whose disk hangs while another one works. If all disks hang, the cause is
+    /// probably the host, and the broker waits for it.
+    fn fail_hung_directories(&self, now: MonotonicTime) {
+        let online = || self.inner.directories.iter().filter(|directory| !directory.is_offline());
+        for hung in online().filter(|directory| directory.disk.is_hung(now) && self.inner.drivers.has_threads()) {
+            let Some(other) = online().find(|it| !it.disk.is_unresponsive() && !it.disk.is_hung(now)) else { return };
+            if hung.is_compared.swap(true, Ordering::AcqRel) {
+                continue;
+            }
+            let (core, directories) = (Arc::clone(&self.inner.core), [hung, other].map(Arc::clone));
+            let thread = std::thread::Builder::new().name("disk-probe".to_owned());
+            if let Err(error) = thread.spawn(move || fail_if_other_works(&core, &directories)) {
+                tracing::warn!(directory = %hung.path.display(), "cannot check the other disks while this one hangs: {error}");
+                hung.is_compared.store(false, Ordering::Release);
+            }
+        }
+    }
+}
+
+/// An idle directory may be on the same disk, so the other directory has to prove itself with a flush.
+fn fail_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
+    let (began, generation) = (core.now(), other.generation.stored());
+    other.advance_generation(core);
+    let works = other.generation.stored() > generation && core.now().since(began) < core.config.disk_patience;
+    if works && hung.disk.is_hung(core.now()) {
+        hung.may_block_threads.store(true, Ordering::Release);
+        hung.fail(core, &format!("its disk hangs, while the disk of {} responds", other.path.display()));
+    }
+    hung.is_compared.store(false, Ordering::Release);
+}
