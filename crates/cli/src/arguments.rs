@@ -29,6 +29,8 @@ pub enum Command {
     Secure(crate::secure::SecureArguments),
     /// Check cluster health; exits with 0 if the cluster is healthy.
     Health(crate::health::HealthArguments),
+    /// Check all replicas for corruption now, repair them, and compare them with each other.
+    Verify(crate::verify::Arguments),
     /// Rebalance replicas across brokers, or drain a broker to decommission it.
     Balance(crate::balance::BalanceArguments),
     /// Mirror topics from another cluster with the same offsets, and switch over to them.
@@ -42,6 +44,8 @@ pub enum Command {
     Restore(crate::restore::RestoreArguments),
     /// Confirm that retention and compaction may continue, after the cluster has suspended them.
     ResumeDeletion(crate::resume_deletion::Arguments),
+    /// Give up corrupt records that have no intact copy, so that consumers can continue.
+    SkipCorrupt(crate::skip_corrupt::Arguments),
     /// Check, compare, register, list and show schemas in Avro, Protobuf or JSON Schema.
     Schemas(crate::schemas::SchemasArguments),
     /// Entry points for the Helm chart's pods.

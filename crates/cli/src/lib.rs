@@ -17,13 +17,16 @@ mod platform;
 mod quorum;
 mod restore;
 mod resume_deletion;
+mod skip_corrupt;
 mod schemas;
 mod secure;
 mod server;
 mod server_process;
+mod status_line;
 mod storage;
 mod takeover;
 mod units;
+mod verify;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -76,7 +79,9 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Topics(command) => deleted_topics::run(&command),
         Command::Quorum(command) => quorum::run(&command),
         Command::Restore(command) => restore::run(&command),
+        Command::Verify(command) => verify::run(&command),
         Command::ResumeDeletion(command) => resume_deletion::run(&command),
+        Command::SkipCorrupt(command) => skip_corrupt::run(&command),
         Command::Schemas(command) => Ok(schemas::run(&command)),
         Command::Kubernetes(command) => kubernetes::run(&command, log_level),
         Command::Tool(tool) => tool.run(),

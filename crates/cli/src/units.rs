@@ -1,4 +1,4 @@
-//! Rates and durations on the command line.
+//! Rates, sizes and durations on the command line.
 
 /// Reads `50000000`, `50MB`, `50 MiB/s` and the like as bytes per second.
 pub fn rate(text: &str) -> Result<i64, String> {
@@ -35,9 +35,34 @@ pub fn span(ms: i64) -> String {
     }
 }
 
+/// Bytes with three digits and a unit.
+pub fn size(bytes: u64) -> String {
+    const UNITS: [&str; 5] = ["kB", "MB", "GB", "TB", "PB"];
+    if bytes < 1_000 {
+        return format!("{bytes} B");
+    }
+    let mut value = bytes as f64 / 1e3;
+    let mut unit = 0;
+    // 999.95 would be shown as 1000.0.
+    while value >= 999.95 && unit + 1 < UNITS.len() {
+        value /= 1e3;
+        unit += 1;
+    }
+    format!("{value:.1} {}", UNITS[unit])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sizes_are_short() {
+        for (bytes, text) in
+            [(0, "0 B"), (999, "999 B"), (1_000, "1.0 kB"), (999_960, "1.0 MB"), (4_250_000_000, "4.2 GB")]
+        {
+            assert_eq!(size(bytes), text);
+        }
+    }
 
     #[test]
     fn rates_as_people_write_them() {

@@ -141,6 +141,9 @@ api_keys! {
     DescribeLinks = 32001, 0;
     CommitLinkOffsets = 32002, 0;
     ResumeDeletion = 32003, 0;
+    DescribeIntegrity = 32010, 0;
+    VerifyReplicas = 32011, 0;
+    SkipCorruptRecords = 32012, 0;
 }
 
 impl ApiKey {

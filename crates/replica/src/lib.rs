@@ -5,7 +5,8 @@
 //! imports from one above it. From the top:
 //!
 //! - Work on all replicas: `startup` (opening and closing), `publish` (metadata becomes roles),
-//!   `streams` (the transport between brokers), `background` (flushes, compaction, periodic work).
+//!   `streams` (the transport between brokers), `background` (flushes, compaction, periodic work),
+//!   `repair` (corrupt segments, which `corruption` lists).
 //! - [`manager`]: the set of replicas, and what request handlers call. It keeps `bookkeeping` and
 //!   the `moves` between log directories.
 //! - `partition`: a replica behind its lock, its records in object storage (`remote`), and `core`,
@@ -14,10 +15,10 @@
 //!   They reach replicas only through traits, which `partition` implements.
 //! - Types and state without replicas: `requests` (requests, responses and waiting), `contact`
 //!   (whether a controller responds), `disk`, `incidents` (log lines for operators), `throttle`,
-//!   `settings`, `metrics`, `metered_bucket`, `wakes`.
+//!   `scrub`, `settings`, `metrics`, `metered_bucket`, `wakes`.
 //!
-//! All of that is synchronous, except for `background::drivers`, `streams` and the work on object
-//! storage. In a simulation [`sim`] replaces the first two, and hands out the last as futures.
+//! All of that is synchronous, except for `background::drivers`, `streams`, `repair` and the work on
+//! object storage. In a simulation [`sim`] replaces the first two, and hands out the last as futures.
 //!
 //! # Rules for changes
 //!
@@ -40,6 +41,7 @@ mod clock;
 mod config;
 mod consumer_lag;
 mod contact;
+mod corruption;
 mod description;
 mod disk;
 mod incidents;
@@ -49,7 +51,9 @@ mod metrics;
 mod moves;
 mod partition;
 mod publish;
+mod repair;
 mod requests;
+mod scrub;
 mod settings;
 pub mod sim;
 mod startup;
@@ -67,17 +71,20 @@ pub use consumer_lag::ConsumerLag;
 pub use contact::deletion_guard::DeletionGuard;
 pub use contact::heartbeats::HeartbeatAnswer;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
+pub use corruption::{Corruption, QuarantineEntry, RepairStatus};
 pub use description::{DirectoryDescription, DirectoryState};
 pub use manager::ReplicaManager;
 pub use manager::data_waiter::{DataWaiter, DataWaker};
 pub use manager::leadership::ProofOfLeadership;
 pub use manager::moving::MoveReplicaError;
+pub use manager::verifying::{DirectoryScrub, ScrubStatus, Verified, VerifyProblem, VerifyStep};
 pub use metered_bucket::BucketTraffic;
 pub use metrics::{
     AssignedPartitions, BucketMeasures, LedPartition, RemoteMeasures, ReplicaMeasures, ReplicaMetrics, TopicTraffic,
 };
-pub use partition::{Appender, ReplicaDescription, ValidBatch};
+pub use partition::{Appender, LogExtent, ReplicaDescription, ValidBatch};
 pub use raftsman_log::TransactionMarker;
+pub use repair::SkipOutcome;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};
 pub use requests::deletion::{DeleteRecordsError, RecordsDeleted};
 pub use requests::mirror::{MirrorChange, MirrorLog};

@@ -19,6 +19,7 @@ mod health;
 mod reform;
 mod repairs;
 mod restarts;
+mod scrubbing;
 mod signals;
 mod stale_voters;
 mod suspended_deletion;

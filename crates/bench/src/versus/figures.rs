@@ -17,12 +17,13 @@ pub const CPU_WRITING: &str = "brokers' CPU, writing (s per GB)";
 pub const CPU_READING: &str = "brokers' CPU, reading (s per GB)";
 pub const CPU_PER_MILLION: &str = "brokers' CPU (s per million records)";
 pub const CPU_IDLE: &str = "CPU of a node (% of a core)";
+pub const SCRUB_CPU: &str = "CPU added by the scrubber (%)";
 pub const DISK: &str = "disk bytes per byte and replica";
 pub const MEMORY: &str = "memory of a node (MiB)";
 pub const STOLEN: &str = "stolen by the hypervisor (%)";
 
 /// Raftsman's aims, each with its part, the end of its case, and its metric.
-const AIMS: [(&str, &str, &str, &str); 16] = [
+const AIMS: [(&str, &str, &str, &str); 17] = [
     ("everyday", " 100 partitions", ACK_P50, "≤ 6"),
     ("everyday", " 100 partitions", ACK_P99, "≤ 15"),
     ("everyday", " 100 partitions", CPU_PER_GB, "≤ 40"),
@@ -39,6 +40,7 @@ const AIMS: [(&str, &str, &str, &str); 16] = [
     ("idle", "one node", CPU_IDLE, "≤ 0.2"),
     ("catch-up", "a reader catches up", P99_FACTOR, "≤ 2"),
     ("catch-up", "a broker comes back", P99_FACTOR, "≤ 2"),
+    ("scrub", "while scrubbing", SCRUB_CPU, "≤ 5"),
 ];
 
 const HEADER: &str = "part\tcase\tmetric\tsystem\tvalue in each round";

@@ -11,6 +11,7 @@ mod figures;
 mod fixed_rate;
 mod idle;
 mod plots;
+mod scrub;
 mod turn;
 
 use std::fs;
@@ -29,13 +30,14 @@ use crate::report::Result;
 /// The name, purpose and function of a part.
 type Part = (&'static str, &'static str, fn(&mut Turn) -> Result);
 
-const PARTS: [Part; 10] = [
+const PARTS: [Part; 11] = [
     ("everyday", "Java's defaults, keyed records of 1 KiB, many partitions, three replicas", fixed_rate::everyday),
     ("large", "CPU per gigabyte in large batches, written and read back", bulk::large),
     ("single", "CPU per million requests of one record", bulk::single),
     ("quiet", "latency of three replicas at 1,000 records a second", fixed_rate::quiet),
     ("idle", "memory and CPU of nodes without clients", idle::run),
     ("catch-up", "latency while a reader catches up, and while a broker comes back", catch_up::run),
+    ("scrub", "CPU that scrubbing at its default limit adds to the everyday load", scrub::run),
     ("load", "plot: latency against load, up to saturation", fixed_rate::load),
     ("partitions", "plot: cost of 1 to 10,000 partitions", fixed_rate::partitions),
     ("connections", "plot: cost of 1 to 10,000 connections", connections::run),

@@ -195,7 +195,7 @@ pub static APIS: &[Api] = admin::with_forwarded![
         needs DescribeConfigs Cluster),
     api!(ApiKey::AlterLink, 0..=0, links::alter::handle, needs Alter Cluster),
     api!(reading ApiKey::DescribeLinks, 0..=0, links::describe::handle,
-        asks [ClusterAction Cluster, Describe Cluster, Describe Topic, Describe Group]),
+        asks [ClusterAction Cluster, Describe Cluster, Describe Topic]),
     api!(ApiKey::CommitLinkOffsets, 0..=0, links::commit_offsets::handle, needs ClusterAction Cluster),
     api!(ApiKey::ResumeDeletion, 0..=0, cluster::resume_deletion::handle, asks [Describe Cluster, Alter Cluster]),
     api!(reading ApiKey::DescribeIntegrity, 0..=0, cluster::describe_integrity::handle,

@@ -1,48 +1,31 @@
-use std::io::{IsTerminal, Write, stdout};
 use std::time::{Duration, Instant};
 
 use raftsman_tools::output::count;
-use raftsman_tools::output::say;
 
-use super::tables::size;
-
-/// How often a line is printed where nobody can rewrite it.
-const LINE_EVERY: Duration = Duration::from_secs(10);
+use crate::status_line::StatusLine;
+use crate::units::size;
 
 /// How far the moves are.
 pub struct Progress {
     started: Instant,
     bytes: u64,
-    printed: Option<Instant>,
-    is_terminal: bool,
+    line: StatusLine,
 }
 
 impl Progress {
     /// For moves that copy so many bytes.
     pub fn new(bytes: u64) -> Progress {
-        Progress { started: Instant::now(), bytes, printed: None, is_terminal: stdout().is_terminal() }
+        Progress { started: Instant::now(), bytes, line: StatusLine::default() }
     }
 
     /// Shows how far it is. On a terminal the line is rewritten, elsewhere lines come now and then.
     pub fn show(&mut self, (moved, all): (usize, usize), bytes: u64) {
         let line = line((moved, all), (bytes, self.bytes), self.started.elapsed());
-        let is_over = moved >= all;
-        if self.is_terminal {
-            let mut out = stdout().lock();
-            let end = if is_over { "\n" } else { "" };
-            // A reader that went away does not end the moves.
-            let _ = write!(out, "\r\x1b[K{line}{end}").and_then(|()| out.flush());
-        } else if is_over || self.printed.is_none_or(|at| at.elapsed() >= LINE_EVERY) {
-            self.printed = Some(Instant::now());
-            say!("{line}");
-        }
+        self.line.show(&line, moved >= all);
     }
 
-    /// Leaves the line that is rewritten.
     pub fn end(&self) {
-        if self.is_terminal {
-            say!("");
-        }
+        self.line.end();
     }
 }
 

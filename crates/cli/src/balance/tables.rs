@@ -9,6 +9,7 @@ use raftsman_tools::output::say;
 use raftsman_types::BrokerId;
 
 use super::survey::ClusterSnapshot;
+use crate::units::size;
 
 /// More moves than this are counted, not listed.
 const MOST_ROWS: usize = 20;
@@ -173,37 +174,12 @@ fn list(ids: &[BrokerId]) -> String {
     ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
-/// Bytes with three digits and a unit.
-pub fn size(bytes: u64) -> String {
-    const UNITS: [&str; 5] = ["kB", "MB", "GB", "TB", "PB"];
-    if bytes < 1_000 {
-        return format!("{bytes} B");
-    }
-    let mut value = bytes as f64 / 1e3;
-    let mut unit = 0;
-    // 999.95 would be shown as 1000.0.
-    while value >= 999.95 && unit + 1 < UNITS.len() {
-        value /= 1e3;
-        unit += 1;
-    }
-    format!("{value:.1} {}", UNITS[unit])
-}
-
 #[cfg(test)]
 mod tests {
     use raftsman_balancer::{Cluster, Partition, plan};
     use raftsman_types::TopicPartition;
 
     use super::*;
-
-    #[test]
-    fn sizes_are_short() {
-        for (bytes, text) in
-            [(0, "0 B"), (999, "999 B"), (1_000, "1.0 kB"), (999_960, "1.0 MB"), (4_250_000_000, "4.2 GB")]
-        {
-            assert_eq!(size(bytes), text);
-        }
-    }
 
     #[test]
     fn wide_clusters_fit_80_columns() {

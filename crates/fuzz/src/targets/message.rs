@@ -129,6 +129,9 @@ macro_rules! for_each_request {
             commit_link_offsets::CommitLinkOffsetsRequest,
             describe_links::DescribeLinksRequest,
             resume_deletion::ResumeDeletionRequest,
+            describe_integrity::DescribeIntegrityRequest,
+            verify_replicas::VerifyReplicasRequest,
+            skip_corrupt_records::SkipCorruptRecordsRequest,
         }
     };
 }

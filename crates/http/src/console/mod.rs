@@ -16,6 +16,7 @@ mod feed;
 mod group;
 pub(crate) mod groups;
 pub(crate) mod guard;
+pub(crate) mod integrity;
 pub(crate) mod links;
 pub(crate) mod login;
 pub(crate) mod page;

@@ -37,6 +37,7 @@ const FILES: &[(&str, &str, &str)] = files! {
     "group-forms.js": SCRIPT,
     "groups.js": SCRIPT,
     "jump.js": SCRIPT,
+    "integrity.js": SCRIPT,
     "links.js": SCRIPT,
     "live.js": SCRIPT,
     "loading.js": SCRIPT,

@@ -23,7 +23,7 @@ use crate::console::answer::Failure;
 use crate::console::login::{self, HasSession};
 use crate::console::query::Query;
 use crate::console::{
-    Shared, admin, brokers, cluster, groups, links, page, produce, protect, records, schemas, topics, unknown_request,
+    Shared, admin, brokers, cluster, groups, integrity, links, page, produce, protect, records, schemas, topics, unknown_request,
 };
 use crate::health::{self, NodeHandles};
 use crate::proxy::Proxy;
@@ -70,6 +70,7 @@ fn data_routes() -> Table {
         ("/disks", get(brokers::disks), Needs::User),
         ("/broker-settings", get(brokers::settings), Needs::Cluster(DescribeConfigs)),
         ("/moves", get(brokers::moves), Needs::User),
+        ("/integrity", get(integrity::integrity), Needs::User),
         ("/links", get(links::links), Needs::Cluster(Describe)),
         ("/topics", get(topics::topics), Needs::User),
         ("/topic", get(topics::topic), Needs::Topic(Describe, "name")),

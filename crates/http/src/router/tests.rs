@@ -29,6 +29,7 @@ const WALK: &[(&str, &str, u16)] = &[
     ("/disks", "", 200),
     ("/broker-settings?id=1", "", 403),
     ("/moves", "", 200),
+    ("/integrity", "", 200),
     ("/links", "", 403),
     ("/topics?find=NAME", "", 200),
     ("/topic?name=NAME", "", 403),

@@ -8,6 +8,7 @@ mod links;
 mod lock;
 mod open_files;
 mod platform;
+mod read_window;
 mod real;
 mod volume;
 
@@ -106,6 +107,14 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
     /// Renames a directory, or a file, which may replace another one.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 
+    /// Gives a file a second name.
+    ///
+    /// # Errors
+    /// `Unsupported` if the file system has no hard links.
+    fn hard_link(&self, _from: &Path, _to: &Path) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
     /// Removes a file.
     ///
     /// # Errors
@@ -171,6 +180,10 @@ pub trait File: Send + Sync + fmt::Debug {
     fn load(&self, offset: u64, length: usize) -> io::Result<()> {
         read_and_discard(self, offset, length)
     }
+
+    /// Makes later reads come from the disk and leave the page cache alone, if the file system
+    /// allows that. For a handle that reads sequentially, and only what was written before.
+    fn bypass_cache(&self) {}
 
     /// A hint whether later writes should stay in the page cache. By default large writes do not.
     fn cache_writes(&self, _caches: bool) {}

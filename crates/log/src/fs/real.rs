@@ -2,8 +2,8 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, IoSlice};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
@@ -13,6 +13,7 @@ use super::dont_cache::DontCache;
 use super::links::{Link, check_link};
 use super::lock::RealLock;
 use super::platform::{NATIVE, Platform, Portable};
+use super::read_window::ReadWindow;
 use super::volume::{Devices, RealVolume};
 use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
 
@@ -39,6 +40,8 @@ const SLICES_MAX: usize = 1024;
 struct RealFile {
     file: fs::File,
     is_direct: bool,
+    /// Set if reads bypass the page cache.
+    window: OnceLock<Box<Mutex<ReadWindow>>>,
     caches_writes: AtomicBool,
     platform: &'static dyn Platform,
     dont_cache: Arc<DontCache>,
@@ -90,6 +93,7 @@ impl FileSystem for RealFs {
         Ok(Arc::new(RealFile {
             file,
             is_direct,
+            window: OnceLock::new(),
             caches_writes: AtomicBool::new(false),
             platform: self.platform,
             dont_cache: Arc::clone(&self.dont_cache),
@@ -128,6 +132,10 @@ impl FileSystem for RealFs {
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         fs::rename(from, to)
+    }
+
+    fn hard_link(&self, from: &Path, to: &Path) -> io::Result<()> {
+        fs::hard_link(from, to)
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
@@ -230,6 +238,18 @@ fn first_bytes<'a>(slices: &'a [IoSlice<'_>], mut bytes: usize) -> Vec<IoSlice<'
 
 impl File for RealFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        if let Some(window) = self.window.get() {
+            let mut read = || window.lock().unwrap_or_else(PoisonError::into_inner).read_at(&self.file, buffer, offset);
+            return match read() {
+                // The file system needs another alignment.
+                Err(error)
+                    if error.kind() == ErrorKind::InvalidInput && self.platform.set_direct(&self.file, false) =>
+                {
+                    read()
+                }
+                outcome => outcome,
+            };
+        }
         loop {
             match self.file.read_at(buffer, offset) {
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
@@ -245,6 +265,12 @@ impl File for RealFile {
     fn load(&self, offset: u64, length: usize) -> io::Result<()> {
         let loaded = self.platform.load(&self.file, offset, length);
         super::read_and_discard(self, offset + loaded as u64, length - loaded)
+    }
+
+    fn bypass_cache(&self) {
+        if self.platform.set_direct(&self.file, true) {
+            self.window.get_or_init(Box::default);
+        }
     }
 
     fn cache_writes(&self, caches: bool) {

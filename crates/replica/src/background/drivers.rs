@@ -9,13 +9,14 @@ use raftsman_net::runtime::boxed;
 use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 
-use super::{cleaner, housekeeping, remote, write_behind};
+use super::{cleaner, housekeeping, remote, scrubber, write_behind};
 use crate::background::cleaner::Cleaner;
 use crate::background::flusher;
 use crate::config::CleanerConfig;
 use crate::manager::{Drivers, Replicas};
 use crate::partition::core::{Core, FetchStream};
 use crate::partition::isr_queue;
+use crate::scrub::schedule::ScrubSettings;
 use crate::streams::dialer;
 
 /// Threads flush, compact and do the housekeeping; tasks on the runtime talk to other nodes.
@@ -57,8 +58,10 @@ impl Drivers for Threads {
 
     fn start(&self, inner: &Arc<Replicas>) -> std::io::Result<()> {
         let isr_task = self.runtime.spawn(boxed(isr_queue::drive(Arc::clone(&inner.core))));
+        let repair_task =
+            self.runtime.spawn(boxed(crate::repair::drive(Arc::clone(&inner.core), Arc::downgrade(inner))));
         let drive_remote = |shared| self.runtime.spawn(boxed(remote::drive(Arc::clone(&inner.core), shared)));
-        let tasks = inner.core.remote.clone().map(drive_remote).into_iter().chain([isr_task]);
+        let tasks = inner.core.remote.clone().map(drive_remote).into_iter().chain([isr_task, repair_task]);
         self.tasks.lock().extend(tasks.map(|task| task.abort_handle()));
         let mut threads = self.threads.lock();
         for directory in inner.directories.iter() {
@@ -70,6 +73,13 @@ impl Drivers for Threads {
             let (core, directory, inner) = (Arc::clone(&inner.core), Arc::clone(directory), Arc::downgrade(inner));
             let thread = std::thread::Builder::new().name("write-behind".to_owned());
             threads.push(thread.spawn(move || write_behind::drive(&core, &directory, &inner))?);
+        }
+        inner.core.scrubber.set_settings(ScrubSettings::of(&inner.core.image(), &inner.core.config));
+        for directory in inner.directories.iter() {
+            let (core, directory, inner) = (Arc::clone(&inner.core), Arc::clone(directory), Arc::downgrade(inner));
+            let progress = scrubber::load_progress(&core, &directory);
+            let thread = std::thread::Builder::new().name("log-scrubber".to_owned());
+            threads.push(thread.spawn(move || scrubber::drive(&core, &directory, &inner, progress))?);
         }
         self.start_cleaners(&mut threads, inner)?;
         let (core, inner) = (Arc::clone(&inner.core), Arc::downgrade(inner));

@@ -9,12 +9,14 @@ use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, Wal
 use crate::activity::Activity;
 use crate::contact::heartbeats::{Contact, HeartbeatAnswer};
 use crate::contact::link::ControllerLink;
+use crate::corruption::Findings;
 use crate::disk::directory::{self, DirectoryOwner};
 use crate::incidents::{Incident, Incidents};
 use crate::metrics::ReplicaMetrics;
 use crate::partition::Partition;
 use crate::partition::isr_queue::IsrQueue;
 use crate::partition::remote::Remote;
+use crate::scrub::Scrubber;
 use crate::settings::{CurrentImage, DeletionPermit};
 use crate::subscriptions::follower_streams::FollowerStreams;
 use crate::subscriptions::replica::{StreamOwner, TicksStreams};
@@ -33,10 +35,12 @@ pub(crate) struct Core {
     pub isr_queue: IsrQueue,
     pub housekeeping: HousekeepingQueue,
     pub throttle: Throttle,
+    pub scrubber: Scrubber,
     pub contact: Contact,
     pub followers: FollowerStreams<Core>,
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
+    pub findings: Findings,
     pub activity: Activity,
     pub remote: Option<Arc<Remote>>,
     /// The metadata image that was applied last; empty until the first is current.
@@ -58,10 +62,12 @@ impl Core {
             isr_queue: IsrQueue::default(),
             housekeeping: HousekeepingQueue::default(),
             throttle: Throttle::default(),
+            scrubber: Scrubber::default(),
             contact,
             followers: FollowerStreams::new(),
             metrics: ReplicaMetrics::default(),
             incidents: Incidents::default(),
+            findings: Findings::default(),
             activity: Activity::default(),
             image: RwLock::default(),
             current: RwLock::default(),
@@ -264,6 +270,8 @@ pub(crate) struct HousekeepingWork {
     pub streams: Vec<Arc<FetchStream>>,
     /// Log directories whose checkpoint files have to be written.
     pub checkpoints: Vec<Arc<Directory>>,
+    /// Replicas whose new log start offsets have to be checkpointed.
+    pub log_starts: Vec<Arc<Partition>>,
     /// The log directory of each replica that has flushed its first records.
     pub first_flushes: Vec<Arc<Directory>>,
     /// Log directories that failed and whose partitions have to go offline.
@@ -289,6 +297,10 @@ impl HousekeepingQueue {
 
     pub fn take_diverged(&self) -> Vec<Arc<Partition>> {
         self.diverged.lock().drain(..).filter_map(|follower| follower.upgrade()).collect()
+    }
+
+    pub fn log_start(&self, replica: Arc<Partition>) {
+        self.add(|work| work.log_starts.push(replica));
     }
 
     pub fn wake(&self) {
@@ -347,7 +359,7 @@ impl HousekeepingWork {
 
     fn is_empty(&self) -> bool {
         let no_ticks = self.leaders.is_empty() && self.send_streams.is_empty() && self.streams.is_empty();
-        let no_checkpoints = self.checkpoints.is_empty() && self.first_flushes.is_empty();
+        let no_checkpoints = self.checkpoints.is_empty() && self.log_starts.is_empty() && self.first_flushes.is_empty();
         no_ticks && no_checkpoints && !self.is_woken && !self.is_urgent()
     }
 

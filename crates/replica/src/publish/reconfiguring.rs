@@ -9,6 +9,7 @@ use raftsman_types::TopicIdPartition;
 
 use crate::ReplicaManager;
 use crate::partition::Partition;
+use crate::scrub::schedule::ScrubSettings;
 use crate::settings::CurrentImage;
 use crate::subscriptions::spread::stream_count;
 
@@ -80,6 +81,7 @@ impl ReplicaManager {
             return Vec::new();
         }
         core.throttle.set_rates(image, core.me(), core.now());
+        core.scrubber.set_settings(ScrubSettings::of(image, &core.config));
         if let Some(remote) = &core.remote {
             remote.set_limits(image, core.me());
         }

@@ -23,11 +23,11 @@ settings! {
         "How long a broker keeps corrupt replicas that it has replaced, and committed records that it has truncated."
     LOG_REPAIR_MAX_SEGMENTS_PER_DAY: i32 = "log.repair.max.segments.per.day", int(1), "50", AtStart, Live WhereSet;
         "After this many repairs within a day, another corrupt segment takes the log directory offline."
-    LOG_SCRUB_INTERVAL_MS: i64 = "log.scrub.interval.ms", long(-1), "604800000", Running, Live WhereSet;
+    LOG_SCRUB_INTERVAL_MS: i64 = "log.scrub.interval.ms", long(-1), "1209600000", Running, Live WhereSet;
         "Period in which the scrubber reads and checks all segments of a log directory. At least 1000; -1 disables \
          scrubbing."
     LOG_SCRUB_MAX_BYTES_PER_SECOND: i64 = "log.scrub.max.bytes.per.second",
-        long(65536), "8388608", Running, Live WhereSet;
+        long(65536), "2097152", Running, Live WhereSet;
         "Limit on the scrubber's read rate in each log directory. It takes precedence over log.scrub.interval.ms."
     LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS: i32 = "log.flush.offset.checkpoint.interval.ms",
         int(0), "60000", AtStart, Idle;

@@ -88,7 +88,14 @@ pub(super) async fn links() {
             [ClusterAction C] => |r| r.error_code == 31;
         resume_deletion::ResumeDeletionRequest 0 { validate_only: true }
             [Describe C] => |r| r.error_code == 31;
+        skip_corrupt_records::SkipCorruptRecordsRequest 0 {}
+            [Alter C] => |r| r.error_code == 31;
         resume_deletion::ResumeDeletionRequest 0 {}
+            [Alter C] => |r| r.error_code == 31;
+        describe_integrity::DescribeIntegrityRequest 0 { counts_hidden_topics: true }
+            [Describe C] => |r| r.error_code == 31;
+            [Describe T] => |r| r.hidden_topics > 0;
+        verify_replicas::VerifyReplicasRequest 0 {}
             [Alter C] => |r| r.error_code == 31;
         describe_links::DescribeLinksRequest 0 { is_local: true }
             [ClusterAction C] => |r| r.error_code == 31;

@@ -1,0 +1,63 @@
+//! DescribeIntegrity: the corruption that this broker knows of, its quarantine and its last scrub.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::describe_integrity::{
+    DescribeIntegrityRequest, DescribeIntegrityResponse, DescribedCorruption,
+};
+use raftsman_replica::Corruption;
+use raftsman_types::ErrorCode;
+
+use crate::api::authorize::{Operation, Resource};
+use crate::api::{CloseReason, Context};
+
+/// The most entries in each list of the response. The counts include the others.
+const LISTED_MAX: usize = 100;
+
+pub async fn handle(
+    ctx: &Context,
+    request: DescribeIntegrityRequest,
+    _version: i16,
+) -> Result<DescribeIntegrityResponse, CloseReason> {
+    if !ctx.is_authorized(Operation::Describe, Resource::Cluster) {
+        let error_code = ErrorCode::ClusterAuthorizationFailed.code();
+        return Ok(DescribeIntegrityResponse { error_code, ..Default::default() });
+    }
+    let (mut status, scrub) = (ctx.state.replicas.integrity_status(), ctx.state.replicas.scrub_status());
+    status.findings.sort_by_key(|finding| Reverse(finding.is_unrecoverable));
+    let image = ctx.state.metadata.load();
+    let topics = request.counts_hidden_topics.then(|| image.topics.values()).into_iter().flatten();
+    let hidden = topics.filter(|topic| !ctx.permits(Operation::Describe, Resource::Topic(&topic.name)));
+    let ages: Option<Vec<Duration>> = scrub.directories.iter().map(|directory| directory.age).collect();
+    let millis = |duration: Option<Duration>| duration.map_or(-1, |duration| duration.as_millis() as i64);
+    let quarantined = status.quarantine.iter().take(LISTED_MAX);
+    Ok(DescribeIntegrityResponse {
+        node_id: ctx.state.config.node_id.0,
+        hidden_topics: hidden.count() as i32,
+        scrub_interval_ms: millis(scrub.interval),
+        last_scrub_age_ms: millis(ages.and_then(|ages| ages.into_iter().max())),
+        is_scrub_overdue: scrub.directories.iter().any(|directory| directory.is_overdue),
+        found_count: status.found as i64,
+        repaired_count: status.repaired as i64,
+        corrupt_count: status.findings.len() as i32,
+        corrupt_ranges: status.findings.iter().take(LISTED_MAX).map(describe).collect(),
+        quarantined_count: status.quarantine.len() as i32,
+        quarantined_bytes: status.quarantine.iter().map(|entry| entry.bytes as i64).sum(),
+        quarantined_paths: quarantined.map(|entry| entry.path.display().to_string().into()).collect(),
+        ..Default::default()
+    })
+}
+
+fn describe(finding: &Corruption) -> DescribedCorruption {
+    let (start_offset, end_offset) = finding.offsets.as_ref().map_or((-1, -1), |offsets| (offsets.start, offsets.end));
+    DescribedCorruption {
+        topic: Str::copy_from(&finding.topic),
+        partition: finding.at.partition,
+        start_offset,
+        end_offset,
+        is_unrecoverable: finding.is_unrecoverable,
+        message: Str::copy_from(&finding.message),
+    }
+}

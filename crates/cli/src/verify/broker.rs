@@ -1,0 +1,79 @@
+//! Sends one broker its requests, one at a time.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use raftsman_client::{Client, ClientError};
+use raftsman_protocol::messages::verify_replicas::VerifyReplicasRequest;
+use tokio::time::{Instant, sleep};
+
+use super::progress::Progress;
+use super::replica::{ReplicaCheck, State};
+
+const REPLICAS_PER_REQUEST: usize = 500;
+const RETRY_BACKOFF: Duration = Duration::from_millis(200);
+/// A response takes at least as long as one segment: at worst the largest one, on a slow disk.
+const SEGMENT_BYTES_MAX: i64 = 2 << 30;
+const SLOW_DISK_BYTES_PER_SECOND: i64 = 10_000_000;
+
+pub struct Round<'a> {
+    pub client: &'a Client,
+    pub describe_only: bool,
+    pub throttle: Option<i64>,
+    /// The longest time without progress.
+    pub timeout: Duration,
+    pub progress: &'a Progress,
+}
+
+impl Round<'_> {
+    /// Returns when none of the replicas is pending.
+    pub async fn run(&self, node_id: i32, mut queue: VecDeque<&mut ReplicaCheck>) {
+        let mut progressed_at = Instant::now();
+        while !queue.is_empty() {
+            let failure = match self.step(node_id, &mut queue).await {
+                Ok(true) => {
+                    progressed_at = Instant::now();
+                    continue;
+                }
+                Ok(false) => None,
+                Err(error) => Some(error),
+            };
+            if progressed_at.elapsed() >= self.timeout || failure.as_ref().is_some_and(|error| !error.is_retriable()) {
+                let cause = failure.map(|error| error.to_string());
+                return queue.into_iter().for_each(|replica| replica.give_up(cause.as_deref()));
+            }
+            self.progress.show();
+            sleep(RETRY_BACKOFF).await;
+        }
+    }
+
+    /// Returns whether any replica has made progress.
+    async fn step(&self, node_id: i32, queue: &mut VecDeque<&mut ReplicaCheck>) -> Result<bool, ClientError> {
+        let first = || queue.iter().take(REPLICAS_PER_REQUEST);
+        let request = VerifyReplicasRequest {
+            bytes_per_second: self.throttle.unwrap_or(-1),
+            describe_only: self.describe_only,
+            replicas: first().map(|replica| replica.request()).collect(),
+        };
+        let largest = first().map(|replica| replica.total.size_bytes).max().unwrap_or(0).min(SEGMENT_BYTES_MAX);
+        let slowest = self.throttle.unwrap_or(i64::MAX).min(SLOW_DISK_BYTES_PER_SECOND);
+        let timeout = self.timeout + Duration::from_secs(2 + (largest / slowest).unsigned_abs());
+        let responses = self.client.verify_replicas(node_id, &request, timeout).await?;
+        let answered = Vec::from_iter(queue.drain(..responses.len().min(queue.len())));
+        let mut has_progressed = false;
+        for (replica, response) in answered.into_iter().zip(responses) {
+            let read_bytes = response.read_bytes;
+            has_progressed |= replica.add(response, self.describe_only);
+            self.progress.add(read_bytes, replica.state == State::Complete);
+            match replica.state {
+                State::Pending(None) => queue.push_front(replica),
+                State::Pending(Some(_)) => queue.push_back(replica),
+                _ => {}
+            }
+        }
+        if !self.describe_only {
+            self.progress.show();
+        }
+        Ok(has_progressed)
+    }
+}

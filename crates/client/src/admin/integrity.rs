@@ -1,0 +1,56 @@
+//! Corruption and scrubbing, which only Raftsman reports.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_net::runtime::BoxFuture;
+use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityRequest, DescribeIntegrityResponse};
+use raftsman_protocol::messages::verify_replicas::{VerifiedReplica, VerifyReplicasRequest};
+
+use crate::connection::check;
+use crate::{Client, ClientError, Connection, Lane};
+
+impl Client {
+    /// The corruption that a broker knows of, its quarantine and its last scrub. Without `node_id`,
+    /// any broker describes its own.
+    ///
+    /// # Errors
+    /// The broker rejected the request or did not respond. `UNSUPPORTED_VERSION` if it does not scrub.
+    pub fn describe_integrity(
+        &self,
+        node_id: Option<i32>,
+        counts_hidden_topics: bool,
+    ) -> BoxFuture<'_, Result<DescribeIntegrityResponse, ClientError>> {
+        Box::pin(async move {
+            let request = DescribeIntegrityRequest { counts_hidden_topics };
+            let response = self.scrubbing_connection(node_id).await?.request(&request, 0).await?;
+            check(response.error_code, None, || "checking for corruption needs Describe on the cluster".to_owned())?;
+            Ok(response)
+        })
+    }
+
+    /// Scrubs the next segments of a broker's replicas. The result covers the first of them.
+    ///
+    /// # Errors
+    /// As for [`describe_integrity`](Client::describe_integrity).
+    pub fn verify_replicas<'a>(
+        &'a self,
+        node_id: i32,
+        request: &'a VerifyReplicasRequest,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Vec<VerifiedReplica>, ClientError>> {
+        Box::pin(async move {
+            let response = self.scrubbing_connection(Some(node_id)).await?.request_slow(request, 0, timeout).await?;
+            check(response.error_code, None, || "verifying replicas needs Alter on the cluster".to_owned())?;
+            Ok(response.replicas)
+        })
+    }
+
+    async fn scrubbing_connection(&self, node_id: Option<i32>) -> Result<Arc<Connection>, ClientError> {
+        let connection = match node_id {
+            Some(node_id) => self.connection(node_id, Lane::Ordinary).await?,
+            None => self.any_connection().await?,
+        };
+        self.require_level(connection, 4, "scrubbing").await
+    }
+}

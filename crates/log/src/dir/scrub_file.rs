@@ -1,0 +1,25 @@
+//! The file in which the scrubber remembers its progress. This crate does not interpret its content.
+
+use super::LogDirectory;
+use crate::atomic_file::{read_small, write_atomically};
+use crate::error::StorageError;
+
+const NAME: &str = "raftsman-scrub";
+
+impl LogDirectory {
+    /// Reads the file, if the directory has one.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn read_scrub_file(&self) -> Result<Option<Vec<u8>>, StorageError> {
+        read_small(&*self.fs, &self.path.join(NAME))
+    }
+
+    /// Replaces the file atomically and durably.
+    ///
+    /// # Errors
+    /// Storage. The previous content stays.
+    pub fn write_scrub_file(&self, content: &[u8]) -> Result<(), StorageError> {
+        write_atomically(&*self.fs, &self.path.join(NAME), content)
+    }
+}

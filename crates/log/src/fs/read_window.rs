@@ -1,0 +1,41 @@
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::FileExt;
+
+/// The alignment of position, length and memory that direct I/O needs.
+const ALIGNMENT: usize = 4096;
+/// The size of one read from the disk.
+const WINDOW_BYTES: usize = 1 << 20;
+
+/// Serves sequential reads of any size from a file with direct I/O, which has no readahead.
+#[derive(Debug, Default)]
+pub(super) struct ReadWindow {
+    memory: Vec<u8>,
+    position: u64,
+    length: usize,
+}
+
+impl ReadWindow {
+    pub(super) fn read_at(&mut self, file: &fs::File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        if self.memory.is_empty() {
+            let length = file.metadata()?.len().clamp(1, WINDOW_BYTES as u64) as usize;
+            self.memory = vec![0; length.next_multiple_of(ALIGNMENT) + ALIGNMENT];
+        }
+        let (padding, capacity) =
+            (self.memory.as_ptr().addr().wrapping_neg() % ALIGNMENT, self.memory.len() - ALIGNMENT);
+        let window = &mut self.memory[padding..padding + capacity];
+        if !(self.position..self.position + self.length as u64).contains(&offset) {
+            (self.position, self.length) = (offset - offset % ALIGNMENT as u64, 0);
+            self.length = loop {
+                match file.read_at(window, self.position) {
+                    Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                    read => break read?,
+                }
+            };
+        }
+        let available = window.get((offset - self.position) as usize..self.length).unwrap_or_default();
+        let length = available.len().min(buffer.len());
+        buffer[..length].copy_from_slice(&available[..length]);
+        Ok(length)
+    }
+}

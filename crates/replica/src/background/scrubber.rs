@@ -1,0 +1,181 @@
+//! Reads all replicas of a log directory once in each `log.scrub.interval.ms`, on a thread of its own.
+
+use std::ops::ControlFlow;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+use raftsman_types::Offset;
+
+use crate::manager::Replicas;
+use crate::partition::core::{Core, Directory};
+use crate::partition::{Partition, ScrubError};
+use crate::scrub::pacer::{Pacer, SEGMENT_COST_BYTES};
+use crate::scrub::schedule::{ScrubProgress, rank};
+
+/// A broker that has just started needs its disks to catch up. A shorter interval shortens this.
+const STARTUP_DELAY: Duration = Duration::from_secs(300);
+/// The wall clock may jump while the thread sleeps.
+const SLEEP_MAX: Duration = Duration::from_secs(3600);
+const SAVE_INTERVAL: Duration = Duration::from_secs(60);
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
+/// After this many attempts at one segment, the pass continues with the next replica.
+const ATTEMPTS_MAX: usize = 10;
+/// The scrubber uses the disk for at most a fifth of the time.
+const YIELD_FACTOR: u32 = 4;
+
+/// Makes the stored progress visible, before the thread starts.
+pub(crate) fn load_progress(core: &Core, directory: &Directory) -> ScrubProgress {
+    let stored = match directory.files.read_scrub_file() {
+        Ok(None) => Ok(ScrubProgress::never(core.wall_time())),
+        Ok(Some(bytes)) => ScrubProgress::decode(&bytes).ok_or_else(|| "its file is corrupt".to_owned()),
+        Err(error) => Err(error.to_string()),
+    };
+    let progress = stored.unwrap_or_else(|error| {
+        tracing::warn!(directory = %directory.path.display(), "the scrub starts again, because its progress is lost: {error}");
+        ScrubProgress::never(core.wall_time())
+    });
+    core.scrubber.progress.lock().insert(directory.id, progress);
+    progress
+}
+
+/// Runs until the broker stops or the directory fails.
+pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replicas>, mut progress: ScrubProgress) {
+    let started = Instant::now();
+    while !directory.is_offline() {
+        let settings = core.scrubber.settings();
+        let wait = settings.interval.map_or(SLEEP_MAX, |interval| {
+            let delay = STARTUP_DELAY.min(interval).saturating_sub(started.elapsed());
+            progress.due_in(core.wall_time(), interval).max(delay).min(SLEEP_MAX)
+        });
+        if !core.scrubber.sleep(settings, wait) {
+            return;
+        }
+        if wait.is_zero() {
+            let Some(replicas) = inner.upgrade().map(|inner| inner.replicas()) else { return };
+            progress = Pass::new(core, directory, progress).run(replicas);
+        }
+    }
+}
+
+struct Pass<'a> {
+    core: &'a Core,
+    directory: &'a Arc<Directory>,
+    progress: ScrubProgress,
+    total_bytes: u64,
+    pacer: Pacer,
+    saved_at: Instant,
+    /// Whether a replica was left out, so that the pass does not count as complete.
+    has_skipped: bool,
+}
+
+impl<'a> Pass<'a> {
+    fn new(core: &'a Core, directory: &'a Arc<Directory>, progress: ScrubProgress) -> Pass<'a> {
+        let (pacer, saved_at) = (Pacer::new(YIELD_FACTOR), Instant::now());
+        Pass { core, directory, progress, total_bytes: 0, pacer, saved_at, has_skipped: false }
+    }
+
+    fn run(mut self, mut replicas: Vec<Arc<Partition>>) -> ScrubProgress {
+        replicas.retain(|replica| Arc::ptr_eq(replica.directory(), self.directory));
+        let extents = replicas.iter().filter_map(|replica| replica.extent());
+        self.total_bytes = extents.map(|extent| extent.size_bytes + SEGMENT_COST_BYTES).sum();
+        // A pass takes days, and must not keep deleted replicas in memory.
+        let ranked = |replica: Arc<Partition>| (rank(self.directory.id, replica.at), Arc::downgrade(&replica));
+        let mut replicas: Vec<_> = replicas.into_iter().map(ranked).collect();
+        replicas.sort_by_key(|(rank, _)| *rank);
+        let resumed = self.progress.cursor.unwrap_or_else(|| {
+            self.progress.started = self.core.wall_time();
+            (0, 0)
+        });
+        self.progress.cursor = Some(resumed);
+        let flow = replicas.iter().filter(|(rank, _)| *rank >= resumed.0).try_for_each(|(rank, replica)| {
+            let from = if *rank == resumed.0 { resumed.1 } else { 0 };
+            replica.upgrade().map_or(ControlFlow::Continue(()), |replica| self.scrub_replica(&replica, *rank, from))
+        });
+        if flow.is_continue() {
+            self.progress.cursor = None;
+            if !self.has_skipped {
+                self.progress.completed = Some(self.core.wall_time());
+                tracing::info!(directory = %self.directory.path.display(), replicas = replicas.len(), "the scrub is complete");
+            }
+        }
+        self.save();
+        self.progress
+    }
+
+    fn scrub_replica(&mut self, replica: &Arc<Partition>, rank: u32, from: Offset) -> ControlFlow<()> {
+        // Later appends wait for the next pass, because they may be faster than the scrub.
+        let Some(end) = replica.extent().map(|extent| extent.log_end_offset) else { return ControlFlow::Continue(()) };
+        if from == 0 {
+            self.core.scrubber.failures.lock().remove(&replica.at);
+        }
+        let (mut next, mut attempts, mut is_intact) = (Some(from), 0, true);
+        while let Some(offset) = next.filter(|offset| *offset <= end) {
+            self.progress.cursor = Some((rank, offset));
+            if self.saved_at.elapsed() >= SAVE_INTERVAL {
+                self.save();
+            }
+            self.pace(SEGMENT_COST_BYTES)?;
+            attempts += 1;
+            next = match replica.scrub_segment(offset, &mut |header| self.pace(header.size_in_bytes() as u64)) {
+                Ok(segment) => (!segment.is_active).then_some(segment.offsets.end),
+                Err(ScrubError::Corrupt { next, .. } | ScrubError::Failed { next, .. }) => {
+                    is_intact = false;
+                    next
+                }
+                Err(ScrubError::Retry(_)) if attempts < ATTEMPTS_MAX => {
+                    self.sleep(RETRY_BACKOFF)?;
+                    continue;
+                }
+                Err(ScrubError::Retry(cause)) => return self.skip(replica, &cause),
+                Err(ScrubError::Offline) => return ControlFlow::Continue(()),
+                Err(ScrubError::Stopped) => return ControlFlow::Break(()),
+            };
+            attempts = 0;
+        }
+        // The other files are rebuilt from the batches, so these have to be repaired first.
+        match is_intact.then(|| replica.scrub_side_files()) {
+            Some(Err(ScrubError::Retry(cause))) => self.skip(replica, &cause),
+            _ => ControlFlow::Continue(()),
+        }
+    }
+
+    fn skip(&mut self, replica: &Partition, cause: &str) -> ControlFlow<()> {
+        tracing::warn!(partition = %replica.name(), "the scrub leaves out this replica until the next pass: {cause}");
+        self.has_skipped = true;
+        ControlFlow::Continue(())
+    }
+
+    fn pace(&mut self, bytes: u64) -> ControlFlow<()> {
+        if !self.pacer.count(bytes) {
+            return ControlFlow::Continue(());
+        }
+        let (scrubber, settings) = (&self.core.scrubber, self.core.scrubber.settings());
+        let rate = settings.bytes_per_second(self.total_bytes);
+        let is_running = self.pacer.pause(rate, |pause| scrubber.sleep(settings, pause));
+        self.continue_if(is_running)
+    }
+
+    fn sleep(&self, duration: Duration) -> ControlFlow<()> {
+        self.continue_if(self.core.scrubber.sleep(self.core.scrubber.settings(), duration))
+    }
+
+    fn continue_if(&self, is_running: bool) -> ControlFlow<()> {
+        let is_enabled = self.core.scrubber.settings().interval.is_some();
+        if is_running && is_enabled && !self.directory.is_offline() {
+            ControlFlow::Continue(())
+        } else {
+            ControlFlow::Break(())
+        }
+    }
+
+    fn save(&mut self) {
+        self.saved_at = Instant::now();
+        if self.directory.is_offline() {
+            return;
+        }
+        if let Err(error) = self.directory.files.write_scrub_file(self.progress.encode().as_bytes()) {
+            tracing::warn!("after a restart, the scrub will repeat some segments: {error}");
+        }
+        self.core.scrubber.progress.lock().insert(self.directory.id, self.progress);
+    }
+}

@@ -1,0 +1,216 @@
+//! Scrubs that an operator asks for, and the state of the periodic ones. A verification keeps no
+//! state on the broker: each call continues at the offsets that the one before has returned.
+
+use std::ops::{ControlFlow, Range};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use raftsman_records::{BatchHeader, crc32c};
+use raftsman_types::{Offset, TopicIdPartition};
+
+use crate::partition::{LogExtent, Partition, ScrubError};
+use crate::scrub::pacer::Pacer;
+use crate::{Corruption, RepairStatus, ReplicaManager};
+
+/// A call opens no further segment after this time.
+const CALL_DURATION: Duration = Duration::from_secs(1);
+const DIGESTS_MAX: i64 = 64;
+
+/// The next part of a replica to verify.
+#[derive(Debug, Clone)]
+pub struct VerifyStep {
+    pub at: TopicIdPartition,
+    pub next_offset: Offset,
+    /// The batches that end in this range get digests. The scrub goes at least to its end.
+    pub compared: Range<Offset>,
+    pub offsets_per_digest: i64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum VerifyProblem {
+    /// Try again later.
+    Unavailable(String),
+    /// A repair is under way.
+    Corrupt(String),
+    /// An operator has to act.
+    Unrecoverable(String),
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct Verified {
+    pub problem: Option<VerifyProblem>,
+    pub extent: LogExtent,
+    pub next_offset: Offset,
+    pub is_complete: bool,
+    pub read_bytes: u64,
+    pub rebuilt_files: usize,
+    /// The end of the last gap, or of the last batch that compaction has changed.
+    pub rewritten_offset: Offset,
+    /// Sums over the batches of equal parts of the compared range. Sums do not depend on where a
+    /// replica has rolled its segments, and those of several steps can be added.
+    pub digests: Vec<i64>,
+}
+
+#[derive(Debug, Clone)]
+pub struct ScrubStatus {
+    /// `None` if scrubbing is disabled.
+    pub interval: Option<Duration>,
+    pub directories: Vec<DirectoryScrub>,
+    pub read_bytes: u64,
+    pub rebuilt_files: u64,
+}
+
+#[derive(Debug, Clone)]
+pub struct DirectoryScrub {
+    pub path: PathBuf,
+    /// The time since the last pass was completed, if one was.
+    pub age: Option<Duration>,
+    /// Whether none was completed for two intervals.
+    pub is_overdue: bool,
+}
+
+impl ReplicaManager {
+    pub fn scrub_status(&self) -> ScrubStatus {
+        let (scrubber, now) = (&self.inner.core.scrubber, self.inner.core.wall_time());
+        let (interval, progress) = (scrubber.settings().interval, scrubber.progress.lock().clone());
+        let directories = self.inner.directories.iter().filter(|directory| !directory.is_offline()).map(|directory| {
+            let progress = progress.get(&directory.id);
+            DirectoryScrub {
+                path: directory.path.clone(),
+                age: progress.and_then(|progress| progress.completed_age(now)),
+                is_overdue: progress
+                    .zip(interval)
+                    .is_some_and(|(progress, interval)| progress.is_overdue(now, interval)),
+            }
+        });
+        let (read_bytes, rebuilt_files) = (scrubber.read_bytes.get(), scrubber.rebuilt_files.get());
+        ScrubStatus { interval, directories: directories.collect(), read_bytes, rebuilt_files }
+    }
+
+    /// Like [`repair_status`](Self::repair_status), with the files that a scrub could not read.
+    pub fn integrity_status(&self) -> RepairStatus {
+        let mut status = self.repair_status();
+        let failures = self.inner.core.scrubber.failures.lock().clone();
+        for (at, message) in failures {
+            let topic = self.inner.partitions.read().get(&at).map(|replica| Arc::clone(&replica.topic));
+            match topic {
+                Some(topic) => {
+                    status.findings.push(Corruption { at, topic, offsets: None, is_unrecoverable: false, message })
+                }
+                None => drop(self.inner.core.scrubber.failures.lock().remove(&at)),
+            }
+        }
+        status
+    }
+
+    /// Takes the first of the steps, as many as time allows. Blocks for at least one segment, unless
+    /// `describe_only` is set, which reads nothing.
+    pub fn verify(&self, steps: &[VerifyStep], bytes_per_second: u64, describe_only: bool) -> Vec<Verified> {
+        let (scrubber, findings) = (&self.inner.core.scrubber, self.repair_status().findings);
+        let (deadline, mut pacer) = (Instant::now() + CALL_DURATION, Pacer::new(0));
+        let mut pace = |bytes| {
+            !pacer.count(bytes) || pacer.pause(bytes_per_second, |pause| scrubber.sleep(scrubber.settings(), pause))
+        };
+        let mut results = Vec::new();
+        for step in steps {
+            let mut verified = Verified { next_offset: step.next_offset, ..Verified::default() };
+            let finding = findings.iter().filter(|finding| finding.at == step.at).max_by_key(|it| it.is_unrecoverable);
+            let replica = self.partition(step.at).and_then(|replica| Some((replica.extent()?, replica)));
+            verified.extent = replica.as_ref().map(|(extent, _)| *extent).unwrap_or_default();
+            verified.problem = match (finding, replica) {
+                (Some(finding), _) if finding.is_unrecoverable => {
+                    Some(VerifyProblem::Unrecoverable(finding.message.clone()))
+                }
+                (Some(finding), _) => Some(VerifyProblem::Corrupt(finding.message.clone())),
+                (None, None) => Some(ScrubError::Offline.into()),
+                _ if describe_only => None,
+                // Only committed records are certain to be the same on all replicas.
+                (None, Some((LogExtent { high_watermark, .. }, _))) if high_watermark < step.compared.end => {
+                    Some(VerifyProblem::Unavailable(format!("it has caught up only to offset {high_watermark}")))
+                }
+                (None, Some((_, replica))) => {
+                    if step.next_offset == 0 {
+                        scrubber.failures.lock().remove(&step.at);
+                    }
+                    verified.advance(&replica, step, deadline, &mut pace).err().map(Into::into)
+                }
+            };
+            results.push(verified);
+            if Instant::now() >= deadline {
+                break;
+            }
+        }
+        results
+    }
+}
+
+impl From<ScrubError> for VerifyProblem {
+    fn from(error: ScrubError) -> VerifyProblem {
+        match error {
+            ScrubError::Corrupt { cause, .. } => VerifyProblem::Corrupt(cause),
+            ScrubError::Failed { cause, .. } => VerifyProblem::Unrecoverable(cause),
+            ScrubError::Retry(cause) => VerifyProblem::Unavailable(cause),
+            ScrubError::Offline | ScrubError::Stopped => {
+                VerifyProblem::Unavailable("the replica is not online".to_owned())
+            }
+        }
+    }
+}
+
+impl Verified {
+    fn advance(
+        &mut self,
+        replica: &Arc<Partition>,
+        step: &VerifyStep,
+        deadline: Instant,
+        pace: &mut dyn FnMut(u64) -> bool,
+    ) -> Result<(), ScrubError> {
+        loop {
+            // Nothing counts of a segment that turns out to be corrupt.
+            let (mut next, mut expected) = (self.clone(), self.next_offset.max(self.extent.log_start_offset));
+            let segment = replica.scrub_segment(self.next_offset, &mut |header| {
+                next.add(header, &mut expected, step);
+                if pace(header.size_in_bytes() as u64) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            })?;
+            if expected < segment.offsets.end {
+                next.rewritten_offset = segment.offsets.end;
+            }
+            next.rebuilt_files += usize::from(segment.has_new_index);
+            next.next_offset = next.next_offset.max(segment.offsets.end);
+            // Retention may have deleted segments before they were read.
+            let extent = replica.extent().ok_or(ScrubError::Offline)?;
+            next.extent = LogExtent { is_compacted: extent.is_compacted || next.extent.is_compacted, ..extent };
+            *self = next;
+            if segment.is_active || self.next_offset > step.compared.end {
+                self.rebuilt_files += replica.scrub_side_files()?;
+                self.is_complete = true;
+            }
+            if self.is_complete || Instant::now() >= deadline {
+                return Ok(());
+            }
+        }
+    }
+
+    fn add(&mut self, header: &BatchHeader, expected: &mut Offset, step: &VerifyStep) {
+        self.read_bytes += header.size_in_bytes() as u64;
+        // An earlier step has read this batch, in a segment that compaction has merged since.
+        if header.last_offset() < self.next_offset {
+            return;
+        }
+        let is_thinned = i64::from(header.record_count) != header.next_offset() - header.base_offset;
+        if is_thinned || header.has_delete_horizon() {
+            (self.rewritten_offset, self.extent.is_compacted) = (header.next_offset(), true);
+        } else if header.base_offset > *expected {
+            self.rewritten_offset = header.base_offset;
+        }
+        *expected = header.next_offset();
+        if step.compared.contains(&header.last_offset()) {
+            let part = header.last_offset().saturating_sub(step.compared.start) / step.offsets_per_digest.max(1);
+            let part = part.min(DIGESTS_MAX - 1) as usize;
+            self.digests.resize(self.digests.len().max(part + 1), 0);
+            let identity = i128::from(header.base_offset) << 32 | i128::from(header.crc);
+            self.digests[part] = self.digests[part].wrapping_add(crc32c(&identity.to_be_bytes()).into());
+        }
+    }
+}
