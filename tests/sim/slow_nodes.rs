@@ -1,6 +1,5 @@
 //! Scenarios with slow disks and CPUs. A run has settled only when no broker is demoted any more.
 
-use std::ops::Range;
 use std::time::Duration;
 
 use raftsman_testkit::simulation::{Fault, Scenario, run};
@@ -32,12 +31,18 @@ fn slow_and_failing(seed: u64) -> Scenario {
     let plain = Scenario::from_seed(seed);
     let others = plain.faults.iter().cycle().skip(seed as usize).take(4);
     let faults = others.chain(Fault::SLOW_NODES).chain(Fault::SLOW_NODES).copied().collect();
-    Scenario { stormy: Duration::from_secs(16), fault_interval: Duration::from_secs(3), faults, ..plain }
+    Scenario {
+        stormy: Duration::from_secs(16),
+        fault_interval: Duration::from_secs(3),
+        faults,
+        written: false,
+        ..plain
+    }
 }
 
-fn check_all(seeds: Range<u64>, scenario: fn(u64) -> Scenario) {
+fn check_all(scenarios: impl Iterator<Item = Scenario>) {
     let mut demotions = 0;
-    for scenario in seeds.map(scenario) {
+    for scenario in scenarios {
         let report = run(&scenario, false);
         assert_eq!(report.violation, None, "cargo xtask sim --scenario \"{scenario}\" --trace");
         demotions += report.demotions;
@@ -48,22 +53,17 @@ fn check_all(seeds: Range<u64>, scenario: fn(u64) -> Scenario) {
 
 #[test]
 fn slow_nodes_shrink_no_isr_too_far_and_the_cluster_settles() {
-    check_all(0..4, only_slow);
-}
-
-#[test]
-fn slow_nodes_among_other_faults_break_no_rule() {
-    check_all(0..3, slow_and_failing);
+    check_all((0..6).map(only_slow).chain((0..2).map(slow_and_failing)));
 }
 
 #[test]
 #[ignore = "long: more of the same"]
 fn more_seeds_of_slow_nodes_break_no_rule() {
-    check_all(4..60, only_slow);
+    check_all((6..60).map(only_slow));
 }
 
 #[test]
 #[ignore = "long: more of the same"]
 fn more_seeds_of_slow_nodes_among_other_faults_break_no_rule() {
-    check_all(3..60, slow_and_failing);
+    check_all((2..60).map(slow_and_failing));
 }

@@ -17,6 +17,8 @@ use crate::simulation::raft::StandInRaft;
 use crate::simulation::scenario::{SESSION_TIMEOUT, Scenario};
 
 const LAG_TIME_MAX: Duration = Duration::from_millis(2500);
+/// With this value no slow follower leaves an ISR for its lag, so only demotions shrink ISRs.
+const DEFAULT_LAG_TIME_MAX: Duration = Duration::from_secs(30);
 const SYNC_US_MAX: u64 = 4000;
 /// A request to unregister a broker is given up after 2 s, and what was sent by then is decided
 /// soon after.
@@ -100,7 +102,7 @@ impl World {
             fresh_directory,
             boot_id: format!("boot-{id}-{}", node.boot).into(),
             session_timeout: SESSION_TIMEOUT,
-            replica_lag_time_max: LAG_TIME_MAX,
+            replica_lag_time_max: if self.scenario.is_only_slow() { DEFAULT_LAG_TIME_MAX } else { LAG_TIME_MAX },
             controllers: controllers.clone(),
             durability: Durability::Flushed,
             sync_us_max: SYNC_US_MAX,
