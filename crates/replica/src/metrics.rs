@@ -117,7 +117,11 @@ impl TopicTraffic {
     pub(crate) fn read_failed(&self, error: FetchError) {
         if matches!(
             error,
-            FetchError::Damaged | FetchError::TooManyOpenFiles | FetchError::Storage | FetchError::Bucket
+            FetchError::Damaged
+                | FetchError::Repairing
+                | FetchError::TooManyOpenFiles
+                | FetchError::Storage
+                | FetchError::Bucket
         ) {
             self.failed_reads.add(1);
         }

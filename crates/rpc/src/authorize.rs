@@ -43,6 +43,7 @@ pub const METHODS: &[(&str, Operation)] = &[
     ("/raftsman.raft.v1.Raft/Join", ClusterAction),
     ("/raftsman.replica.v1.Replication/Replicate", ClusterAction),
     ("/raftsman.replica.v1.Replication/Unread", ClusterAction),
+    ("/raftsman.replica.v1.Replication/ReadRange", ClusterAction),
     ("/raftsman.schemas.v1.Schemas/Read", ClusterAction),
     ("/raftsman.schemas.v1.Schemas/Change", ClusterAction),
     ("/raftsman.takeover.v1.Takeover/Report", ClusterAction),

@@ -206,6 +206,7 @@ fn alter_isr(world: &World, words: &[&str]) -> Request {
             "sender" => request.sender = world.reference(number(value)),
             "leader-epoch" => request.partitions[0].leader_epoch.0 += number(value),
             "partition-epoch" => request.partitions[0].partition_epoch.0 += number(value),
+            "intact" => request.partitions[0].intact_replica = Some(raftsman_types::BrokerId(number(value))),
             "log-epoch" => request.partitions[0].log_epoch = Some(raftsman_types::LeaderEpoch(number(value))),
             // Of the leader itself, or of all others.
             _ => {

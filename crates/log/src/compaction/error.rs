@@ -21,7 +21,7 @@ pub enum CompactionError {
     #[error("the log was changed during the compaction")]
     Superseded,
     /// A stored batch is damaged. It is not rewritten, because a new CRC would hide the damage.
-    #[error("{} is corrupt at offset {offset}: {source}; it is not compacted, restore this replica from another one", path.display())]
+    #[error("{} is corrupt at offset {offset}: {source}", path.display())]
     Damaged { path: PathBuf, offset: Offset, source: BatchError },
     /// A file operation failed. Acknowledged records are not affected, but the disk should be
     /// checked.

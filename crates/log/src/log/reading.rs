@@ -1,5 +1,5 @@
 use bytes::Bytes;
-use raftsman_records::{BatchHeader, Chunks};
+use raftsman_records::{BATCH_HEADER_BYTES, BatchError, BatchHeader, Chunks};
 use raftsman_types::Offset;
 
 use super::Log;
@@ -175,7 +175,11 @@ impl Log {
         for (i, segment) in self.segments.iter().enumerate().skip(first) {
             let end = self.segments.get(i + 1).map_or(self.log_end_offset, |next| next.base_offset);
             match self.read_segment(storage, segment, end, from, reading) {
-                Ok(false) => {}
+                Ok(false) if !segment.is_incomplete || reading.data.next_offset >= end => {}
+                Ok(false) if reading.data.is_empty() => {
+                    let source = BatchError::Truncated { needed: BATCH_HEADER_BYTES, available: 0 };
+                    return Err(ReadError::Damaged { path: segment.path(storage), position: segment.size, source });
+                }
                 // Return the valid batches before the damage first.
                 Err(ReadError::Damaged { .. }) if !reading.data.is_empty() => break,
                 outcome => return outcome.map(|_| ()),

@@ -10,6 +10,7 @@ use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, LogError, ReadError, StorageError};
 use crate::fs::OpenMode;
+use crate::index::TransactionIndex;
 use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, WalkEnd};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
@@ -45,6 +46,8 @@ pub(super) struct SegmentLoader<'a> {
     pub(super) now: WallTime,
     /// Called now and then with the number of bytes checked since the last call.
     pub(super) checked: &'a dyn Fn(u64),
+    /// Whether a sealed segment with corrupt or missing flushed batches is marked instead of being an error.
+    pub(super) keeps_corrupt: bool,
 }
 
 /// The result of reading a segment batch by batch.
@@ -97,6 +100,10 @@ impl SegmentLoader<'_> {
         let mut rest: Vec<(Offset, u64)> = files.iter().rev().map(|(base, length)| (*base, *length)).collect();
         let (mut cut, mut overlapping) = (None, Vec::new());
         while let Some((base_offset, length)) = rest.pop() {
+            if self.keeps_corrupt && !loaded.segments.is_empty() && self.lacks_end(&loaded, base_offset)? {
+                loaded.segments.last_mut().into_iter().for_each(|previous| previous.is_incomplete = true);
+                loaded.log_end_offset = base_offset;
+            }
             if !loaded.segments.is_empty() && !self.continues(&loaded, base_offset)? {
                 if rest.iter().any(|(base, _)| *base == loaded.log_end_offset) {
                     overlapping.push((base_offset, length));
@@ -138,6 +145,32 @@ impl SegmentLoader<'_> {
             return Err(self.damage(loaded, format!("the next segment starts at offset {base_offset} instead")));
         }
         Ok(false)
+    }
+
+    /// Whether flushed batches are missing between the loaded segments and the one at `base_offset`.
+    fn lacks_end(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, StorageError> {
+        let end = loaded.log_end_offset;
+        Ok(end < base_offset.min(self.recovery_point) && !self.gap_is_from_compaction(loaded, base_offset)?)
+    }
+
+    /// Loads a corrupt segment that ends at `end`, without changing its file.
+    fn keep_corrupt(
+        &self,
+        loaded: &mut LoadedSegments,
+        mut segment: Segment,
+        length: u64,
+        end: Offset,
+    ) -> Result<(), StorageError> {
+        segment.seal(self.storage, false)?;
+        match TransactionIndex::load(self.storage, segment.base_offset)? {
+            Some(transactions) if end <= self.recovery_point => segment.transactions = transactions,
+            _ => segment.discard_transaction_index(self.storage)?,
+        }
+        (segment.size, segment.synced_size, segment.is_incomplete) = (length, 0, true);
+        segment.close_file();
+        loaded.log_end_offset = end;
+        loaded.segments.push(segment);
+        Ok(())
     }
 
     /// Whether compaction can have left the gap between the newest loaded segment and the one at
@@ -250,6 +283,9 @@ impl SegmentLoader<'_> {
         if let Some(problem) = problem {
             refuse_legacy_format(self.storage, &segment.path(self.storage), position)?;
             if next_offset < self.recovery_point && !whole {
+                if let Some(end) = next_base.filter(|end| self.keeps_corrupt && *end > next_offset) {
+                    return Ok(self.keep_corrupt(loaded, segment, length, end).map(|()| true)?);
+                }
                 segment.size = position;
                 loaded.segments.push(segment);
                 return Err(self.damage(loaded, problem.to_string()));

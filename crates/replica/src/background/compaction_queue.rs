@@ -11,8 +11,6 @@ pub(crate) struct CompactionQueue {
     round: Vec<TopicIdPartition>,
     /// Logs that are being compacted.
     busy: HashSet<TopicIdPartition>,
-    /// Damaged logs, which are not compacted until the broker restarts.
-    uncleanable: HashSet<TopicIdPartition>,
     /// Logs whose last compaction failed.
     failed: HashSet<TopicIdPartition>,
 }
@@ -30,9 +28,9 @@ impl CompactionQueue {
         self.round.pop()
     }
 
-    /// Reserves a log for compaction; returns false if it is damaged or another thread has it.
+    /// Reserves a log for compaction; returns false if another thread has it.
     pub fn begin(&mut self, at: TopicIdPartition) -> bool {
-        !self.uncleanable.contains(&at) && self.busy.insert(at)
+        self.busy.insert(at)
     }
 
     /// Records the outcome of a compaction. Returns whether another may start at once.
@@ -43,14 +41,9 @@ impl CompactionQueue {
                 self.failed.remove(&at);
                 true
             }
-            Err(CompactionError::Damaged { .. }) => {
-                self.failed.remove(&at);
-                self.uncleanable.insert(at);
-                true
-            }
             // Usually the disk is full. The log is tried again later, but others may need less
             // space, or free some.
-            Err(CompactionError::Storage(_)) => self.failed.insert(at),
+            Err(CompactionError::Storage(_) | CompactionError::Damaged { .. }) => self.failed.insert(at),
             Err(CompactionError::Stopped(_) | CompactionError::Superseded) => false,
         }
     }
@@ -105,12 +98,12 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_log_is_not_compacted() {
+    fn a_corrupt_log_is_compacted_again_after_its_repair() {
         let mut queue = CompactionQueue::default();
         assert!(queue.begin(at(0)));
         let (path, source) =
             ("0.log".into(), raftsman_records::BatchError::CrcMismatch { base_offset: 7, stored: 1, computed: 2 });
         assert!(queue.end(at(0), &Err(CompactionError::Damaged { path, offset: 7, source })));
-        assert!(!queue.begin(at(0)));
+        assert!(queue.begin(at(0)));
     }
 }

@@ -12,7 +12,7 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 /// The reports must not block: they are called from replication tasks and under locks.
 pub trait ControllerLink: Send + Sync + 'static {
     /// Asks the active controller to change in-sync replicas (KIP-497). At most one call is under
-    /// way at a time.
+    /// way at a time, apart from one for a corrupt replica.
     ///
     /// The implementation sets a deadline of a few seconds at most. It does not repeat a request
     /// whose outcome is unknown: the leader's state machine does.
@@ -66,6 +66,9 @@ pub struct IsrChange {
     /// The last epoch in the leader's log, if the leader asks for a higher leader epoch instead of
     /// a new ISR.
     pub log_epoch: Option<LeaderEpoch>,
+    /// An intact replica, if the sender's is corrupt. A leader hands over to it, and a follower names
+    /// its leader to leave the ISR.
+    pub intact_replica: Option<BrokerId>,
 }
 
 /// The controller's answer to one change. The partition's new state arrives with the metadata.

@@ -91,6 +91,7 @@ fn change(at: TopicIdPartition, proposal: &IsrProposal) -> IsrChange {
         new_isr: proposal.new_isr.clone(),
         recovered: proposal.recovered,
         log_epoch: proposal.log_epoch,
+        intact_replica: None,
     }
 }
 

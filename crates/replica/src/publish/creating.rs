@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use raftsman_log::Log;
 use raftsman_metadata::{PartitionImage, TopicImage};
@@ -25,10 +24,13 @@ impl ReplicaManager {
         image: &CurrentImage,
     ) -> Option<Arc<Partition>> {
         let core = &self.inner.core;
-        if self.must_not_create(at, state, image) || !self.discard_damaged(at, state) {
+        let name = TopicPartition { topic: Arc::clone(&topic.name), partition: at.partition };
+        if let Some(partition) = self.open_elected(&name, at, state, image) {
+            return Some(partition);
+        }
+        if self.must_not_create(at, state, image) || !self.discard_damaged(at, topic, state) {
             return None;
         }
-        let name = TopicPartition { topic: Arc::clone(&topic.name), partition: at.partition };
         let left = self.inner.moves.copy_of(at).filter(|copy| !copy.directory().is_offline());
         let in_use = left.as_ref().map(|copy| Arc::clone(copy.directory()));
         let Some(directory) = in_use.or_else(|| self.holding(&name)).or_else(|| self.choose_directory(state, &name))
@@ -90,10 +92,10 @@ impl ReplicaManager {
         }
     }
 
-    /// Removes a damaged replica, or renames one that cannot be converted, so that it can be copied
+    /// Quarantines a damaged replica, or renames one that cannot be converted, so that it can be copied
     /// again. Only done when the metadata no longer depends on it: another broker leads, and this
     /// one is in neither the ISR nor the ELR. Returns whether the replica's path is free.
-    fn discard_damaged(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
+    fn discard_damaged(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage) -> bool {
         let me = self.inner.core.me();
         let mut damaged = self.inner.damaged.lock();
         let Some(replica) = damaged.get(&at) else { return true };
@@ -105,8 +107,7 @@ impl ReplicaManager {
         let is_gone = match replica.is_intact {
             // Its files may be the only copy of its records, whatever the metadata says.
             true => replica.directory.set_strays_aside(&self.inner.core, path),
-            // Deleted at once: the new copy needs the disk space.
-            false => replica.directory.retire(&self.inner.core, path, Duration::ZERO),
+            false => self.quarantine_replica(&replica.directory, (at, &topic.name), &replica.path),
         };
         if is_gone {
             damaged.remove(&at);

@@ -113,9 +113,12 @@ pub enum FetchError {
     /// partition's true high watermark may be higher (KIP-207).
     #[error("the leader is new and does not know the high watermark yet")]
     OffsetNotAvailable,
-    /// The stored batch is not what was written. The broker's log says where it is and what to do.
+    /// The stored batch is corrupt, and no intact copy is known. The broker's log says what to do.
     #[error("the stored batch is corrupt")]
     Damaged,
+    /// A stored batch is corrupt, but another copy may be intact.
+    #[error("the stored batch is corrupt and is being repaired: retry")]
+    Repairing,
     /// The broker cannot open the log's files because too many are open.
     #[error("the broker has too many open files: retry")]
     TooManyOpenFiles,
@@ -144,7 +147,9 @@ impl FetchError {
             FetchError::Damaged => ErrorCode::CorruptMessage,
             FetchError::Panicked => ErrorCode::UnknownServerError,
             // Clients retry after this code.
-            FetchError::TooManyOpenFiles | FetchError::Storage | FetchError::Bucket => ErrorCode::KafkaStorageError,
+            FetchError::Repairing | FetchError::TooManyOpenFiles | FetchError::Storage | FetchError::Bucket => {
+                ErrorCode::KafkaStorageError
+            }
             FetchError::BucketTimedOut => ErrorCode::RequestTimedOut,
         }
     }

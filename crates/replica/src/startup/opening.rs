@@ -85,6 +85,7 @@ impl Opening<'_> {
         let mut copies = Vec::new();
         for opened in self.open_all(&found, threads, together) {
             match opened {
+                OpenedReplica::Whole(copy) if copy.is_incomplete() => remove(&copy.path()),
                 OpenedReplica::Whole(copy) => copies.push(copy),
                 OpenedReplica::Damaged(_, damaged) => remove(&damaged.path),
             }
@@ -144,7 +145,8 @@ impl Opening<'_> {
             high_watermark: self.checkpoints.high_watermarks.get(&found.name).copied().unwrap_or(0),
             now: self.core.wall_time(),
         };
-        let (log, recovery) = opening.open(&|work| self.log_progress(self.progress.worked(work, self.core.now())))?;
+        let (log, recovery) =
+            opening.open_for_repair(&|work| self.log_progress(self.progress.worked(work, self.core.now())))?;
         if recovery.truncated_bytes > 0 {
             tracing::warn!(
                 partition = %found.name,

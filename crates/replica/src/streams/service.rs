@@ -71,6 +71,10 @@ impl Replication for ReplicationService {
         Ok(Response::new(stream))
     }
 
+    async fn read_range(&self, request: Request<pb::ReadRangeRequest>) -> Result<Response<pb::ReadRangeReply>, Status> {
+        self.manager.serve_range(request.into_inner()).await.map(Response::new)
+    }
+
     async fn unread(&self, request: Request<pb::UnreadRequest>) -> Result<Response<pb::UnreadReply>, Status> {
         let unread = self.manager.local_consumer_lag(positions_from_pb(request.get_ref())?).await;
         Ok(Response::new(reply_to_pb(&unread)))

@@ -19,6 +19,7 @@ mod moving_directories;
 mod open_files;
 mod opening;
 mod producers;
+mod repair;
 mod replication;
 mod restored;
 mod returning;

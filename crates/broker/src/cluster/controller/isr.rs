@@ -77,6 +77,7 @@ fn request(sender: pb::Sender, changes: &[IsrChange]) -> pb::AlterPartitionReque
         new_isr: change.new_isr.iter().map(member).collect(),
         recovered: change.recovered,
         log_epoch: change.log_epoch.map(|epoch| epoch.0),
+        intact_replica: change.intact_replica.map(|id| id.0),
     });
     pb::AlterPartitionRequest { sender: Some(sender), partitions: partitions.collect() }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange, PartitionImage, RecoveryState};
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, PartitionEpoch, TopicIdPartition};
 
+use super::corruption::rely_on_intact;
 use super::election::{Election, Target, change_between, is_directory_offline};
 use super::reassignment::completed;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
@@ -36,6 +37,8 @@ pub struct PartitionIsr {
     /// The last epoch in the sender's log, if it asks for a higher one instead of another ISR.
     /// Followers may ask that, too.
     pub log_epoch: Option<LeaderEpoch>,
+    /// A replica that is intact, if the sender's is corrupt and asks for that instead of another ISR.
+    pub intact_replica: Option<BrokerId>,
 }
 
 /// The result for one partition of an `AlterPartition` request.
@@ -97,6 +100,12 @@ fn alter_one(
     if epochs_missing(wanted) > 0 && wanted.leader_epoch == before.leader_epoch && before.has_replica(sender.broker) {
         let (topic_id, partition) = (topic.id, wanted.at.partition);
         return Ok(Some(PartitionChange { topic_id, partition, bump_leader_epoch: true, ..Default::default() }));
+    }
+    if let Some(intact) = wanted.intact_replica {
+        if wanted.leader_epoch != before.leader_epoch {
+            return Err(ErrorCode::FencedLeaderEpoch);
+        }
+        return rely_on_intact(context, draft, (topic, wanted.at.partition, before), (sender.broker, intact)).map(Some);
     }
     check_epochs(sender.broker, before, wanted)?;
     check_members(image, sender, before, wanted)?;

@@ -4,6 +4,7 @@
 pub(super) mod alter_partition;
 pub(super) mod assignment;
 pub(super) mod balance;
+mod corruption;
 pub(super) mod deleted;
 pub(super) mod election;
 #[cfg(test)]

@@ -170,6 +170,7 @@ impl World {
                 new_isr: isr.iter().map(|id| self.reference(*id)).collect(),
                 recovered: false,
                 log_epoch: None,
+                intact_replica: None,
             }],
         }
     }

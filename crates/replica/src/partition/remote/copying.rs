@@ -318,8 +318,13 @@ fn read_piece(
         let fetched = match fetched.and_then(|fetched| fetched.or_else(|cold| partition.fetch_from_disk(read, cold))) {
             Ok(fetched) if !fetched.is_pending => fetched,
             // The records before a damaged batch can be copied.
-            Err(FetchError::Damaged) if bytes > 0 => break,
-            Err(error @ (FetchError::Damaged | FetchError::Storage | FetchError::TooManyOpenFiles)) => {
+            Err(FetchError::Damaged | FetchError::Repairing) if bytes > 0 => break,
+            Err(
+                error @ (FetchError::Damaged
+                | FetchError::Repairing
+                | FetchError::Storage
+                | FetchError::TooManyOpenFiles),
+            ) => {
                 return Err(local(error));
             }
             _ => return Err(CopyError::Superseded),

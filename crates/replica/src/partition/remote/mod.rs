@@ -9,6 +9,7 @@ mod cache;
 mod commits;
 mod copying;
 mod reading;
+mod repairing;
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -165,6 +166,9 @@ impl Partition {
         let Some(log) = state.tiered().cloned() else { return Ok(()) };
         let (start, end, next) = (state.log.log_start_offset(), state.log.log_end_offset(), log.next_offset());
         if end < next || (is_unclean && !state.continues(&log)) {
+            if next <= end {
+                self.quarantine_tail(state, start)?;
+            }
             state.log.reset_to(next)?;
             state.cuts += 1;
             state.high_watermark = next;

@@ -51,6 +51,26 @@ fn a_backup_has_the_stable_records_and_is_not_served() {
 }
 
 #[test]
+fn the_only_replica_is_repaired_from_its_backup() {
+    let tiering = Tiering::with(1, &[("retention.ms", "-1")], Arc::default(), with_backups);
+    for (sequence, value) in [(0, 1111), (1, 2222), (2, 3333)] {
+        tiering.write_in_transaction(7, sequence, value);
+    }
+    tiering.end_transaction(7, true);
+    await_condition("the backup is made", || tiering.remote().end == 4);
+    let replica = tiering.manager(1).partition(AT).unwrap();
+    replica.sync_files();
+    crate::tests::repair::corrupt_text(&tiering.path(1).join("orders-0/00000000000000000000.log"), "2222");
+    tiering.fail(Some(""));
+    replica.report_corruption(1, "the test says so");
+    let status = || tiering.manager(1).repair_status();
+    await_condition("the repair waits", || status().findings[0].message.contains("object storage may have"));
+    tiering.fail(None);
+    await_condition("the segment is repaired", || status().repaired == 1);
+    assert_eq!(tiering.read(0), [1111, 2222, 3333]);
+}
+
+#[test]
 fn a_transaction_that_continues_beyond_the_backup_is_aborted() {
     for (usage, settings) in [(RemoteLogUse::Restoring, &COMPACTED[..]), (RemoteLogUse::Tiered, &TIERED[..2])] {
         let tiering = Tiering::with(1, settings, Arc::default(), with_backups);

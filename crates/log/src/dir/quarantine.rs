@@ -1,0 +1,89 @@
+//! Directories with records that a replica no longer has, kept for a while in case no other copy
+//! exists.
+//!
+//! The name of such a directory says all that is known about it. It ends like that of a stray
+//! replica, so that Kafka and earlier releases neither open nor remove it.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use raftsman_types::{TopicId, TopicIdPartition, TopicPartition, Uuid, WallTime};
+
+use super::{DirectoryError, LogDirectory};
+use crate::error::IoContext;
+
+const SUFFIX: &str = "_quarantine-stray";
+/// Longer topic names are shortened, so that the name fits into 255 bytes.
+const TOPIC_BYTES_MAX: usize = 150;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum QuarantineKind {
+    /// A whole replica, which is copied again from its leader.
+    Corrupt,
+    /// Committed batches that a new leader does not have.
+    Truncated,
+    /// The corrupt bytes of records that an operator has skipped.
+    Skipped,
+}
+
+impl QuarantineKind {
+    const ALL: [QuarantineKind; 3] = [QuarantineKind::Corrupt, QuarantineKind::Truncated, QuarantineKind::Skipped];
+
+    fn name(self) -> &'static str {
+        match self {
+            QuarantineKind::Corrupt => "corrupt",
+            QuarantineKind::Truncated => "truncated",
+            QuarantineKind::Skipped => "skipped",
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Quarantined {
+    pub at: TopicIdPartition,
+    pub topic: Arc<str>,
+    pub since: WallTime,
+    pub kind: QuarantineKind,
+}
+
+impl Quarantined {
+    fn name(&self) -> String {
+        let Quarantined { at, topic, since, kind } = self;
+        let topic = topic.get(..TOPIC_BYTES_MAX).unwrap_or(topic);
+        let id = u128::from_be_bytes(at.topic_id.0.0);
+        format!("{topic}-{}.{id:032x}_{}_{}{SUFFIX}", at.partition, since.0, kind.name())
+    }
+
+    fn of_name(name: &str) -> Option<Quarantined> {
+        let (partition, rest) = name.strip_suffix(SUFFIX)?.rsplit_once('.')?;
+        let (topic, partition) = partition.rsplit_once('-')?;
+        let [id, since, kind] = rest.split('_').collect::<Vec<_>>().try_into().ok()?;
+        let topic_id = TopicId(Uuid(u128::from_str_radix(id, 16).ok()?.to_be_bytes()));
+        Some(Quarantined {
+            at: TopicIdPartition { topic_id, partition: partition.parse().ok()? },
+            topic: topic.into(),
+            since: WallTime(since.parse().ok()?),
+            kind: QuarantineKind::ALL.into_iter().find(|known| known.name() == kind)?,
+        })
+    }
+}
+
+impl LogDirectory {
+    pub fn quarantine_path(&self, quarantined: &Quarantined) -> PathBuf {
+        self.path.join(quarantined.name())
+    }
+
+    /// Everything in quarantine, ordered by name.
+    pub fn quarantined(&self) -> Result<Vec<Quarantined>, DirectoryError> {
+        let entries = self.fs.list(&self.path).context("list", &self.path)?;
+        let directories = entries.iter().filter(|entry| entry.is_directory);
+        Ok(directories.filter_map(|entry| Quarantined::of_name(&entry.name)).collect())
+    }
+
+    /// Renames a closed replica's directory durably, and removes it from the checkpoint files.
+    pub fn quarantine_replica(&self, replica: &Path, quarantined: &Quarantined) -> Result<(), DirectoryError> {
+        let name = TopicPartition { topic: Arc::clone(&quarantined.topic), partition: quarantined.at.partition };
+        self.forget_offsets_if_there_is_room(&[name])?;
+        self.rename_partition(replica, &self.quarantine_path(quarantined))
+    }
+}

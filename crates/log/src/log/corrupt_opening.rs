@@ -1,0 +1,108 @@
+//! Opens a log whose flushed batches are corrupt or missing, so that a repair can fetch only those.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+use raftsman_types::Offset;
+
+use super::partition_files::{base_offset_of, has_snapshot};
+use super::{Log, LogOpening, OpeningWork, Recovery};
+use crate::error::{IoContext, LogError, StorageError, segment_base_offset};
+use crate::fs::OpenMode;
+use crate::repair::SegmentBytes;
+use crate::segment::Segment;
+use crate::storage::LogStorage;
+
+impl LogOpening {
+    /// Like [`open`](Self::open), but a corrupt segment is kept as it is and listed by
+    /// [`Log::incomplete_segments`], provided that the log's last batch is intact. Lost batches at the
+    /// end may never have been replicated, so the replica must not claim them in an election.
+    ///
+    /// # Errors
+    /// As for [`Log::open_unsynced`].
+    pub fn open_for_repair(self, report: &dyn Fn(OpeningWork)) -> Result<(Log, Recovery), LogError> {
+        self.open_corrupt(report, false)
+    }
+
+    /// Like [`open_for_repair`](Self::open_for_repair), but a log whose end is lost ends at its
+    /// recovery point. For a replica that an unclean election has chosen.
+    ///
+    /// # Errors
+    /// As for [`Log::open_unsynced`].
+    pub fn open_incomplete(self) -> Result<(Log, Recovery), LogError> {
+        self.open_corrupt(&|_| (), true)
+    }
+
+    fn open_corrupt(self, report: &dyn Fn(OpeningWork), may_lose_end: bool) -> Result<(Log, Recovery), LogError> {
+        let storage = LogStorage::new(self.fs.clone(), self.directory.as_path());
+        let mut opened = self.clone().open(report);
+        let Err(LogError::DamagedBelowRecoveryPoint { recovery_point, .. }) = opened else { return opened };
+        let Some(end) = end_of_log(&storage, recovery_point, may_lose_end)? else { return opened };
+        let mut corrupt = Vec::new();
+        while let Err(LogError::DamagedBelowRecoveryPoint { path, position, offset, .. }) = &opened {
+            let Some(base_offset) = segment_base_offset(path) else { break };
+            if !add_segments(&storage, (base_offset, *position, *offset), end)? && !corrupt.is_empty() {
+                break;
+            }
+            corrupt.push((base_offset, *position));
+            opened = Log::open_left(self.clone(), 0, &|bytes| report(OpeningWork::Checked(bytes)), true);
+        }
+        // A segment that has just become a sealed one was loaded without checking its batches.
+        for segment in opened.iter_mut().flat_map(|(log, _)| &mut log.segments) {
+            segment.is_incomplete |=
+                corrupt.iter().any(|(base, at)| *base == segment.base_offset && *at < segment.size);
+        }
+        opened
+    }
+}
+
+/// The length of each segment file, by base offset.
+fn segment_lengths(storage: &LogStorage) -> Result<BTreeMap<Offset, u64>, StorageError> {
+    let entries = storage.fs.list(&storage.directory).context("list", &storage.directory)?;
+    Ok(entries.iter().filter_map(|entry| Some((base_offset_of(&entry.name, ".log")?, entry.length))).collect())
+}
+
+/// Handles corruption at a position and offset of a segment. Creates an empty file for a lost segment,
+/// and one at `end` if the corrupt segment is the last. Returns whether it has created any.
+fn add_segments(
+    storage: &LogStorage,
+    (base_offset, position, offset): (Offset, u64, Offset),
+    end: Offset,
+) -> Result<bool, StorageError> {
+    let lengths = segment_lengths(storage)?;
+    let is_last = lengths.last_key_value().is_some_and(|(last, _)| *last == base_offset);
+    // Each roll writes a snapshot. Before the first segment, its indexes have shown the loss.
+    let is_lost = match lengths.get(&base_offset) {
+        Some(length) => *length == position && has_snapshot(storage, offset)?,
+        None => true,
+    };
+    let new_bases = [is_last.then_some(end), is_lost.then_some(offset)].into_iter().flatten();
+    let new_bases: Vec<Offset> = new_bases.filter(|base| !lengths.contains_key(base)).collect();
+    for base in &new_bases {
+        let path = Segment::log_path(storage, *base);
+        storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
+        storage.sync_directory()?;
+    }
+    Ok(!new_bases.is_empty())
+}
+
+/// The end of a corrupt log. `None` if its last batches are lost, unless `may_lose_end` accepts that.
+fn end_of_log(
+    storage: &LogStorage,
+    recovery_point: Offset,
+    may_lose_end: bool,
+) -> Result<Option<Offset>, StorageError> {
+    let lengths = segment_lengths(storage)?;
+    let known_end = lengths.keys().copied().fold(recovery_point, Offset::max);
+    let (mut end, mut is_intact) = (0, false);
+    if let Some((base_offset, _)) = lengths.iter().rfind(|(_, length)| **length > 0) {
+        let path = Segment::log_path(storage, *base_offset);
+        if let Some(file) = SegmentBytes::open(&*storage.fs, &path, *base_offset..Offset::MAX, None)? {
+            file.visit_valid(|position, header, bytes| {
+                (end, is_intact) = (header.next_offset(), position + bytes.len() as u64 == file.length);
+                ControlFlow::Continue(())
+            })?;
+        }
+    }
+    Ok((may_lose_end || (is_intact && end >= known_end)).then_some(end.max(known_end)))
+}

@@ -1,0 +1,188 @@
+//! The log's part in a repair: it describes the segment, swaps in the repaired one, and provides
+//! batches for other replicas.
+
+use std::ops::Range;
+use std::path::Path;
+
+use raftsman_records::BatchHeader;
+use raftsman_types::{Offset, ProducerEpoch, WallTime};
+
+use super::Log;
+use super::partition_files::list_snapshots;
+use crate::atomic_file::{parent, remove_if_there};
+use crate::error::{IoContext, LogError, ReadError, StorageError};
+use crate::fs::OpenMode;
+use crate::index::AbortedTransaction;
+use crate::repair::{CopiedRange, RepairTarget, RepairedSegment, SegmentRepair, copy_range};
+use crate::segment::Segment;
+
+impl Log {
+    /// The base offsets of the segments that were found to be corrupt when the log was opened.
+    pub fn incomplete_segments(&self) -> impl Iterator<Item = Offset> {
+        self.segments.iter().filter(|segment| segment.is_incomplete).map(|segment| segment.base_offset)
+    }
+
+    /// The base offset of the segment that has an offset, if any.
+    pub fn segment_of(&self, offset: Offset) -> Option<Offset> {
+        let index = self.segments.partition_point(|segment| segment.base_offset <= offset).checked_sub(1)?;
+        (offset < self.log_end_offset).then(|| self.segments[index].base_offset)
+    }
+
+    /// Starts to examine the segment with this base offset, and rolls it if it is the active one.
+    /// `None` if there is no such segment with records.
+    ///
+    /// # Errors
+    /// Storage. The log goes offline, unless the error is transient.
+    pub fn begin_repair(&mut self, base_offset: Offset, now: WallTime) -> Result<Option<SegmentRepair>, LogError> {
+        self.check_online()?;
+        let found = self.segments.binary_search_by_key(&base_offset, |segment| segment.base_offset);
+        let Some(index) = found.ok().filter(|_| base_offset < self.log_end_offset) else { return Ok(None) };
+        let path = self.segments[index].path(&self.storage);
+        // The roll and the flush need a file, even if this one has been removed.
+        self.storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
+        if index + 1 == self.segments.len() {
+            let rolled = self.roll(self.log_end_offset, now);
+            self.take_offline_unless_transient(rolled)?;
+        }
+        self.flush(now)?;
+        let (segment, end) = (&self.segments[index], self.segments[index + 1].base_offset);
+        let aborted = match segment.transactions.entries(&self.storage, base_offset) {
+            Err(error) if error.is_damage() => Vec::new(),
+            entries => entries?,
+        };
+        let with_epoch = |aborted: AbortedTransaction| {
+            (aborted, self.producers.get(aborted.producer_id).map_or(ProducerEpoch(0), |entry| entry.epoch))
+        };
+        Ok(Some(SegmentRepair::new(RepairTarget {
+            storage: self.storage.clone(),
+            offsets: base_offset..end,
+            size: segment.size,
+            generation: self.generation,
+            log_start_offset: self.log_start_offset,
+            compacted_upto: self.compacted_upto,
+            is_compacted: self.config.compact,
+            is_incomplete: segment.is_incomplete,
+            is_before_gap: segment.is_before_gap || end - base_offset > i64::from(i32::MAX),
+            index_interval_bytes: self.config.index_interval_bytes,
+            epochs: self.epochs.clone(),
+            aborted: aborted.into_iter().map(with_epoch).collect(),
+        })))
+    }
+
+    /// Tells a repair which records have been deleted meanwhile. Returns false if its segment has
+    /// changed, so that it has to begin again.
+    pub fn update_repair(&self, repair: &mut SegmentRepair) -> bool {
+        repair.target.log_start_offset = self.log_start_offset;
+        repair.drop_settled();
+        self.index_of(repair).is_some()
+    }
+
+    fn index_of(&self, repair: &SegmentRepair) -> Option<usize> {
+        let RepairTarget { storage, offsets, size, generation, .. } = &repair.target;
+        let index = self.segments.binary_search_by_key(&offsets.start, |segment| segment.base_offset).ok()?;
+        let is_unchanged = *generation == self.generation
+            && storage.directory == self.storage.directory
+            && self.segments[index].size == *size
+            && self.segments.get(index + 1)?.base_offset == offsets.end;
+        is_unchanged.then_some(index)
+    }
+
+    /// Replaces a corrupt segment, durably and with one rename. Returns false if the segment has
+    /// changed since the repair began.
+    ///
+    /// # Errors
+    /// Storage. The log goes offline, unless the error is transient: then it has the old segment.
+    pub fn swap_repaired(&mut self, repair: &SegmentRepair, mut repaired: RepairedSegment) -> Result<bool, LogError> {
+        self.check_online()?;
+        let (Some(index), Some(segment)) = (self.index_of(repair), repaired.segment.take()) else { return Ok(false) };
+        self.storage.reserve_files()?;
+        self.forget_journalled(repair.target.offsets.end)?;
+        let rebuilds = repair.target.is_incomplete || !repair.restores_original();
+        let swapped = self.replace_segment(index, segment, &repaired.path, rebuilds);
+        self.take_offline_on_error(swapped)?;
+        if !repair.restores_original() {
+            // The fetched batches may have records that this log had compacted away.
+            self.compacted_upto = self.compacted_upto.min(repair.base_offset());
+        }
+        Ok(true)
+    }
+
+    fn replace_segment(
+        &mut self,
+        index: usize,
+        mut segment: Segment,
+        written: &Path,
+        rebuilds_transactions: bool,
+    ) -> Result<(), StorageError> {
+        let storage = self.storage.clone();
+        // Flushes and compactions that are under way refer to the old file.
+        self.generation += 1;
+        // After a crash, either file gets new indexes when the log is opened.
+        let [offset_index, time_index, _] = segment.index_paths(&storage);
+        [offset_index, time_index].iter().try_for_each(|path| remove_if_there(&*storage.fs, path))?;
+        storage.sync_directory()?;
+        storage.fs.rename(written, &segment.path(&storage)).context("rename", written)?;
+        storage.sync_directory()?;
+        segment.transactions = std::mem::take(&mut self.segments[index].transactions);
+        segment.is_before_gap = self.segments[index].is_before_gap;
+        self.segments[index] = segment;
+        self.segments[index].seal(&storage, true)?;
+        self.names_changed += 1;
+        if rebuilds_transactions {
+            self.segments[index].discard_transaction_index(&storage)?;
+            self.restore_producers(list_snapshots(&storage)?)?;
+        }
+        Ok(())
+    }
+
+    /// The first batches that this log has of these offsets, up to about `max_bytes`, for the repair
+    /// of another replica.
+    ///
+    /// # Errors
+    /// As for [`Log::read`].
+    pub fn read_range(&self, wanted: Range<Offset>, max_bytes: usize) -> Result<Option<CopiedRange>, ReadError> {
+        let (from, upto) = (wanted.start.max(self.log_start_offset), wanted.end.min(self.log_end_offset));
+        if from >= upto {
+            return Ok(None);
+        }
+        let first_base = |batches: &[u8]| BatchHeader::parse(batches).ok().map(|header| header.base_offset);
+        let read = self.read(from, max_bytes, upto, true)?;
+        let batches = bytes::Bytes::from(read.chunks.concat());
+        let offsets = match first_base(&batches) {
+            Some(base_offset) => base_offset.min(from)..read.next_offset,
+            // Only the next batch can prove that the offsets are unused.
+            None => {
+                let next = self.read(from, 1, self.log_end_offset, true)?;
+                from..next.chunks.first().and_then(|chunk| first_base(chunk)).unwrap_or(from).min(upto)
+            }
+        };
+        Ok((!offsets.is_empty()).then_some(CopiedRange { offsets, batches }))
+    }
+
+    /// Keeps the batches from about `offset` on in a new directory, durably, before they are
+    /// truncated. Whole segments are linked where the file system allows it.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn copy_tail(&mut self, offset: Offset, directory: &Path, now: WallTime) -> Result<(), LogError> {
+        self.flush(now)?;
+        let fs = &*self.storage.fs;
+        fs.create_directories(directory).context("create", directory)?;
+        let first = self.segments.partition_point(|segment| segment.base_offset <= offset).saturating_sub(1);
+        for segment in &self.segments[first..] {
+            let from = segment.path(&self.storage);
+            let to = directory.join(from.file_name().unwrap_or_default());
+            // The segment with `offset` is truncated in place, which a link would not survive.
+            if segment.base_offset <= offset || fs.hard_link(&from, &to).is_err() {
+                let start = segment.floor_position(&self.storage, offset.max(segment.base_offset))?;
+                let file = fs.open(&to, OpenMode::Truncate).context("create", &to)?;
+                copy_range(fs, (&from, start..segment.size), (&to, &*file, 0))?;
+                file.sync_data().context("write out", &to)?;
+            }
+        }
+        for path in [directory, parent(directory)] {
+            fs.sync_directory(path).context("sync", path)?;
+        }
+        Ok(())
+    }
+}

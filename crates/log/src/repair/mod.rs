@@ -1,0 +1,18 @@
+//! Repairs one corrupt segment with batches from another copy of the log.
+//!
+//! [`scan`] finds the valid batches of a file. [`SegmentRepair`] tracks the offsets that are missing
+//! between them, and writes a complete segment beside the old one. Both work without the log's
+//! lock, because sealed segments do not change. Only the swap needs the log (`log::repairing`).
+//! [`salvage`] reads from files that no log has open.
+
+mod salvage;
+mod scan;
+mod segment_repair;
+mod writing;
+
+pub use salvage::{last_salvageable_batch, salvage};
+pub(crate) use scan::SegmentBytes;
+pub(crate) use segment_repair::RepairTarget;
+pub use segment_repair::{CopiedRange, SegmentRepair};
+pub use writing::RepairedSegment;
+pub(crate) use writing::copy_range;

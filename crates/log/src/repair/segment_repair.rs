@@ -1,0 +1,271 @@
+//! The state of one segment's repair: which offsets are intact, fetched, or still missing.
+
+use std::ops::{ControlFlow, Range};
+use std::path::PathBuf;
+
+use bytes::{Bytes, BytesMut};
+use raftsman_records::{end_transaction_marker, patch_base_offset_and_epoch, split_batches};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, WallTime};
+
+use super::{SegmentBytes, salvage};
+use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_there};
+use crate::epoch_cache::EpochCache;
+use crate::error::{IoContext, StorageError};
+use crate::fs::OpenMode;
+use crate::index::AbortedTransaction;
+use crate::segment::Segment;
+use crate::storage::LogStorage;
+
+const RELABEL_BYTES: usize = 4 << 20;
+
+/// All batches that another copy of the log has within a range of offsets. Compaction, or skipped
+/// records, may have left fewer batches than offsets.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CopiedRange {
+    pub offsets: Range<Offset>,
+    pub batches: Bytes,
+}
+
+/// What the log knew of the segment when the repair began.
+#[derive(Debug)]
+pub(crate) struct RepairTarget {
+    pub(crate) storage: LogStorage,
+    pub(crate) offsets: Range<Offset>,
+    pub(crate) size: u64,
+    pub(crate) generation: u64,
+    pub(crate) log_start_offset: Offset,
+    pub(crate) compacted_upto: Offset,
+    pub(crate) is_compacted: bool,
+    pub(crate) is_incomplete: bool,
+    /// Whether the last batch may end before the next segment begins.
+    pub(crate) is_before_gap: bool,
+    pub(crate) index_interval_bytes: u64,
+    pub(crate) epochs: EpochCache,
+    /// The abort markers in the segment, each with the latest epoch of its producer.
+    pub(crate) aborted: Vec<(AbortedTransaction, ProducerEpoch)>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) enum Content {
+    /// These bytes of the old file.
+    Intact(Range<u64>),
+    /// These bytes of the spool file.
+    Fetched(Range<u64>),
+    Missing,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Part {
+    pub(super) offsets: Range<Offset>,
+    pub(super) content: Content,
+}
+
+/// The repair of one sealed segment. Call [`scan`](Self::scan), [`fill`](Self::fill) until nothing is
+/// [`missing`](Self::missing), [`write`](Self::write), and then `Log::swap_repaired`. The log is
+/// unchanged until then.
+#[derive(Debug)]
+pub struct SegmentRepair {
+    pub(crate) target: RepairTarget,
+    pub(super) parts: Vec<Part>,
+    /// The bytes of the old file that are not valid batches.
+    pub(super) corrupt: Vec<Range<u64>>,
+    spooled: u64,
+    /// Whether the fetched batches have a record for each offset that they replace.
+    has_all_records: bool,
+}
+
+impl SegmentRepair {
+    pub(crate) fn new(target: RepairTarget) -> SegmentRepair {
+        SegmentRepair { target, parts: Vec::new(), corrupt: Vec::new(), spooled: 0, has_all_records: true }
+    }
+
+    pub fn base_offset(&self) -> Offset {
+        self.target.offsets.start
+    }
+
+    /// The size of the repaired segment, as far as its batches are known.
+    pub fn size(&self) -> u64 {
+        let size = |part: &Part| match &part.content {
+            Content::Intact(bytes) | Content::Fetched(bytes) => bytes.end - bytes.start,
+            Content::Missing => 0,
+        };
+        self.parts.iter().map(size).sum()
+    }
+
+    /// Reads the whole segment. Returns whether it needs a repair.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn scan(&mut self) -> Result<bool, StorageError> {
+        let (target, path) = (&self.target, self.path(""));
+        let (mut parts, mut corrupt) = (Vec::<Part>::new(), Vec::new());
+        let (mut expected, mut valid_end, mut length) = (target.offsets.start, 0, 0);
+        let file = SegmentBytes::open(&*target.storage.fs, &path, target.offsets.clone(), Some(&target.epochs))?;
+        if let Some(file) = file {
+            length = file.length;
+            file.file.bypass_cache();
+            file.visit_valid(|position, header, bytes| {
+                if position > valid_end {
+                    corrupt.push(valid_end..position);
+                    parts.push(Part { offsets: expected..header.base_offset, content: Content::Missing });
+                }
+                (expected, valid_end) = (header.next_offset(), position + bytes.len() as u64);
+                match parts.last_mut() {
+                    Some(Part { offsets, content: Content::Intact(run) }) => {
+                        (offsets.end, run.end) = (expected, valid_end);
+                    }
+                    _ => parts.push(Part {
+                        offsets: header.base_offset..expected,
+                        content: Content::Intact(position..valid_end),
+                    }),
+                }
+                ControlFlow::Continue(())
+            })?;
+        }
+        corrupt.extend(Some(valid_end..length).filter(|rest| !rest.is_empty()));
+        if !target.is_before_gap || valid_end < length.max(target.size) {
+            parts.push(Part { offsets: expected..target.offsets.end, content: Content::Missing });
+        }
+        (self.parts, self.corrupt) = (parts, corrupt);
+        self.drop_settled();
+        Ok(self.target.is_incomplete || self.size() != self.target.size || !self.missing().is_empty())
+    }
+
+    /// The offsets that still need a copy, in ascending order.
+    pub fn missing(&self) -> Vec<Range<Offset>> {
+        let missing = self.parts.iter().filter(|part| matches!(part.content, Content::Missing));
+        missing.map(|part| part.offsets.start.max(self.target.log_start_offset)..part.offsets.end).collect()
+    }
+
+    /// Removes the missing parts that have no offsets, or only deleted ones.
+    pub(crate) fn drop_settled(&mut self) {
+        let start = self.target.log_start_offset;
+        let is_settled = |offsets: &Range<Offset>| offsets.end <= offsets.start.max(start);
+        self.parts.retain(|part| !matches!(part.content, Content::Missing) || !is_settled(&part.offsets));
+    }
+
+    /// Takes the batches for some missing offsets. Returns false, and changes nothing, unless they
+    /// have valid checksums, lie within one missing range, and have this log's leader epochs. An
+    /// offset and its leader epoch identify a record.
+    ///
+    /// # Errors
+    /// Storage. The call can be repeated.
+    pub fn fill(&mut self, copy: &CopiedRange) -> Result<bool, StorageError> {
+        let CopiedRange { offsets, batches } = copy;
+        let contains = |part: &Part| {
+            matches!(part.content, Content::Missing)
+                && part.offsets.start <= offsets.start
+                && offsets.end <= part.offsets.end
+        };
+        let Some(index) = self.parts.iter().position(contains).filter(|_| !offsets.is_empty()) else {
+            return Ok(false);
+        };
+        let Some((end, records)) = self.verify(copy) else { return Ok(false) };
+        let (path, bytes) = (self.spool_path(), self.spooled..self.spooled + batches.len() as u64);
+        let spool = self.target.storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
+        spool.write_all_at(batches, bytes.start).context("write", &path)?;
+        self.spooled = bytes.end;
+        self.has_all_records &= records == offsets.end - offsets.start;
+        let gap = self.parts[index].offsets.clone();
+        let missing = |offsets| Some(Part { offsets, content: Content::Missing });
+        let fetched = Part { offsets: offsets.start..end, content: Content::Fetched(bytes) };
+        let fetched = Some(fetched).filter(|_| !batches.is_empty());
+        let parts = [missing(gap.start..offsets.start), fetched, missing(offsets.end..gap.end)];
+        self.parts.splice(index..=index, parts.into_iter().flatten());
+        self.drop_settled();
+        Ok(true)
+    }
+
+    /// The offset after the last batch and the number of records, if all batches are valid.
+    fn verify(&self, copy: &CopiedRange) -> Option<(Offset, i64)> {
+        let (mut expected, mut records) = (copy.offsets.start, 0);
+        for batch in split_batches(copy.batches.clone(), false) {
+            let batch = batch.ok()?;
+            let header = batch.header();
+            let is_valid = header.has_sane_offsets()
+                && batch.crc_is_valid()
+                && header.base_offset >= expected
+                && header.next_offset() <= copy.offsets.end
+                && self.target.epochs.epoch_of(header.last_offset()) == Some(header.partition_leader_epoch);
+            if !is_valid {
+                return None;
+            }
+            (expected, records) = (header.next_offset(), records + i64::from(header.record_count));
+        }
+        Some((expected, records))
+    }
+
+    /// Whether the fetched batches are those that the segment had. Replicas compact independently,
+    /// and a range from a different state of compaction may lack a tombstone that this log still
+    /// needs, or have a record whose tombstone it has removed.
+    pub fn restores_original(&self) -> bool {
+        let target = &self.target;
+        !target.is_compacted
+            || self.size() == target.size
+            || (self.has_all_records && target.offsets.start >= target.compacted_upto)
+    }
+
+    /// Fills in the log's own batches that are invalid only because of their leader epochs. Call it
+    /// only if no other copy has them.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn relabel(&mut self) -> Result<(), StorageError> {
+        let storage = self.target.storage.clone();
+        for mut wanted in self.missing() {
+            while let Some(copy) = salvage(&*storage.fs, &storage.directory, wanted.clone(), RELABEL_BYTES)? {
+                wanted.start = copy.offsets.end;
+                let batches = split_batches(copy.batches, false).flatten();
+                let batches =
+                    batches.flat_map(|batch| self.placed(batch.bytes(), batch.base_offset(), batch.last_offset()));
+                self.fill(&CopiedRange { offsets: copy.offsets, batches: batches.collect() })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives up the missing records, which leaves gaps in the offsets. Abort markers among them are
+    /// written again, because consumers would otherwise drop their producers' later records.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn skip(&mut self, now: WallTime) -> Result<(), StorageError> {
+        for offsets in self.missing() {
+            let lost = self.target.aborted.iter().filter(|(aborted, _)| offsets.contains(&aborted.last_offset));
+            let markers = lost.flat_map(|(aborted, epoch)| {
+                let marker = end_transaction_marker(aborted.producer_id, *epoch, false, 0, now.0);
+                self.placed(&marker, aborted.last_offset, aborted.last_offset)
+            });
+            let batches = markers.collect();
+            self.fill(&CopiedRange { offsets, batches })?;
+        }
+        Ok(())
+    }
+
+    /// A batch with this base offset, and the leader epoch that the log has for its last offset.
+    pub(super) fn placed(&self, batch: &[u8], base_offset: Offset, last_offset: Offset) -> BytesMut {
+        let mut batch = BytesMut::from(batch);
+        let epoch = self.target.epochs.epoch_of(last_offset).unwrap_or(LeaderEpoch::NONE);
+        patch_base_offset_and_epoch(&mut batch, base_offset, epoch);
+        batch
+    }
+
+    pub(super) fn path(&self, suffix: &str) -> PathBuf {
+        let mut path = Segment::log_path(&self.target.storage, self.base_offset()).into_os_string();
+        path.push(suffix);
+        path.into()
+    }
+
+    /// The file for fetched batches. Opening the log removes it after a crash.
+    pub(super) fn spool_path(&self) -> PathBuf {
+        self.path(&TEMPORARY_SUFFIX.repeat(2))
+    }
+}
+
+impl Drop for SegmentRepair {
+    fn drop(&mut self) {
+        if let Err(error) = remove_if_there(&*self.target.storage.fs, &self.spool_path()) {
+            tracing::warn!(%error, "could not remove a temporary file of a repair");
+        }
+    }
+}

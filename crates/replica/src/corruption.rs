@@ -1,0 +1,204 @@
+//! The corrupt segments of a broker's replicas, from their report until their repair.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use raftsman_log::SegmentRepair;
+use raftsman_types::{DirectoryId, MonotonicTime, Offset, TopicIdPartition, WallTime};
+use tokio::sync::Notify;
+
+const RETRY_MIN: Duration = Duration::from_millis(200);
+const RETRY_MAX: Duration = Duration::from_secs(10);
+/// Each attempt makes the other replicas read their corrupt segments again.
+const RETRY_UNRECOVERABLE: Duration = Duration::from_secs(60);
+const DAY: Duration = Duration::from_secs(24 * 3600);
+/// The most ranges that a message lists.
+const RANGES_LISTED: usize = 5;
+
+/// What a broker knows about corruption in its replicas.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RepairStatus {
+    pub findings: Vec<Corruption>,
+    pub quarantine: Vec<QuarantineEntry>,
+    /// Segments that were confirmed to be corrupt since the broker started.
+    pub found: u64,
+    pub repaired: u64,
+    pub skipped_offsets: u64,
+    /// Bytes of batches that repairs have fetched.
+    pub fetched_bytes: u64,
+}
+
+/// A corrupt segment, or a replica that could not be opened.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Corruption {
+    pub at: TopicIdPartition,
+    pub topic: Arc<str>,
+    /// From the first to the last missing offset, once they are known.
+    pub offsets: Option<Range<Offset>>,
+    /// Whether no replica and no object storage has an intact copy.
+    pub is_unrecoverable: bool,
+    /// If the records are unrecoverable, it ends with the command that skips them.
+    pub message: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct QuarantineEntry {
+    pub at: TopicIdPartition,
+    pub topic: Arc<str>,
+    pub path: PathBuf,
+    pub bytes: u64,
+    pub reason: &'static str,
+    pub expires: WallTime,
+}
+
+/// A partition, and an offset in one of its segments.
+pub(crate) type SegmentKey = (TopicIdPartition, Offset);
+
+/// Why a repair cannot be completed now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    Waiting(String),
+    NoIntactCopy,
+}
+
+struct Finding {
+    topic: Arc<str>,
+    cause: String,
+    is_confirmed: bool,
+    missing: Vec<Range<Offset>>,
+    obstacle: Option<Obstacle>,
+    retry_at: MonotonicTime,
+    backoff: Duration,
+}
+
+#[derive(Default)]
+pub(crate) struct Findings {
+    open: Mutex<BTreeMap<SegmentKey, Finding>>,
+    /// The repairs that have begun. Locked during an attempt.
+    pub repairs: tokio::sync::Mutex<BTreeMap<SegmentKey, Arc<Mutex<SegmentRepair>>>>,
+    /// When each directory's segments were repaired within the last day.
+    recent: Mutex<BTreeMap<DirectoryId, VecDeque<MonotonicTime>>>,
+    /// Notified when a segment is reported, or something is put into quarantine.
+    pub wake: Notify,
+    pub found: AtomicU64,
+    pub repaired: AtomicU64,
+    pub skipped_offsets: AtomicU64,
+    pub fetched_bytes: AtomicU64,
+}
+
+impl Findings {
+    /// Returns whether the finding is new.
+    pub fn report(&self, key: SegmentKey, topic: &Arc<str>, cause: &str) -> bool {
+        let mut open = self.open.lock();
+        if open.contains_key(&key) {
+            return false;
+        }
+        let finding = Finding {
+            topic: Arc::clone(topic),
+            cause: cause.to_owned(),
+            is_confirmed: false,
+            missing: Vec::new(),
+            obstacle: None,
+            retry_at: MonotonicTime::default(),
+            backoff: RETRY_MIN,
+        };
+        open.insert(key, finding);
+        self.wake.notify_one();
+        true
+    }
+
+    /// Moves a finding to the key with its segment's base offset.
+    pub fn move_to(&self, key: SegmentKey, base_offset: Offset) {
+        let mut open = self.open.lock();
+        if let Some(finding) = open.remove(&key) {
+            open.entry((key.0, base_offset)).or_insert(finding);
+        }
+    }
+
+    /// Records that a second read has confirmed the corruption. Returns whether that is new.
+    pub fn confirm(&self, key: SegmentKey, missing: Vec<Range<Offset>>) -> bool {
+        self.open.lock().get_mut(&key).is_some_and(|finding| {
+            finding.missing = missing;
+            !std::mem::replace(&mut finding.is_confirmed, true)
+        })
+    }
+
+    /// Schedules the next attempt. Returns a description if the obstacle has changed.
+    pub fn postpone(&self, key: SegmentKey, obstacle: Obstacle, now: MonotonicTime) -> Option<Corruption> {
+        let mut open = self.open.lock();
+        let finding = open.get_mut(&key)?;
+        finding.retry_at = now + finding.backoff;
+        let limit = if obstacle == Obstacle::NoIntactCopy { RETRY_UNRECOVERABLE } else { RETRY_MAX };
+        finding.backoff = limit.min(2 * finding.backoff);
+        (finding.obstacle.replace(obstacle.clone()) != Some(obstacle)).then(|| finding.describe(key.0))
+    }
+
+    pub fn remove(&self, key: SegmentKey) {
+        self.open.lock().remove(&key);
+    }
+
+    pub fn of_partition(&self, at: TopicIdPartition) -> Vec<SegmentKey> {
+        self.open.lock().range((at, Offset::MIN)..=(at, Offset::MAX)).map(|(key, _)| *key).collect()
+    }
+
+    pub fn has_any(&self, at: TopicIdPartition) -> bool {
+        !self.of_partition(at).is_empty()
+    }
+
+    pub fn is_unrecoverable(&self, key: SegmentKey) -> bool {
+        self.open.lock().get(&key).is_some_and(|finding| finding.obstacle == Some(Obstacle::NoIntactCopy))
+    }
+
+    /// The finding whose attempt is due first, and when.
+    pub fn next_due(&self) -> Option<(MonotonicTime, SegmentKey)> {
+        self.open.lock().iter().map(|(key, finding)| (finding.retry_at, *key)).min()
+    }
+
+    pub fn record_repair(&self, directory: DirectoryId, now: MonotonicTime) {
+        self.recent.lock().entry(directory).or_default().push_back(now);
+    }
+
+    pub fn repairs_within_day(&self, directory: DirectoryId, now: MonotonicTime) -> usize {
+        let mut recent = self.recent.lock();
+        let times = recent.entry(directory).or_default();
+        times.retain(|time| now.since(*time) < DAY);
+        times.len()
+    }
+
+    pub fn describe(&self) -> Vec<Corruption> {
+        self.open.lock().iter().map(|((at, _), finding)| finding.describe(*at)).collect()
+    }
+}
+
+impl Finding {
+    fn describe(&self, at: TopicIdPartition) -> Corruption {
+        let offsets = self.missing.first().zip(self.missing.last()).map(|(first, last)| first.start..last.end);
+        let message = match (&self.obstacle, &offsets) {
+            (Some(Obstacle::NoIntactCopy), Some(offsets)) => format!(
+                "no copy of offsets {} is intact; to give these records up, run: raftsman skip-corrupt --topic {} \
+                 --partition {} --offsets {}",
+                list_ranges(&self.missing),
+                self.topic,
+                at.partition,
+                list_ranges(std::slice::from_ref(offsets))
+            ),
+            (Some(Obstacle::Waiting(reason)), _) => format!("{}; the repair is delayed: {reason}", self.cause),
+            _ => format!("{}; it is being repaired", self.cause),
+        };
+        let is_unrecoverable = self.obstacle == Some(Obstacle::NoIntactCopy);
+        Corruption { at, topic: Arc::clone(&self.topic), offsets, is_unrecoverable, message }
+    }
+}
+
+/// Ranges of offsets with inclusive ends, such as `5-7, 20-20`.
+pub(crate) fn list_ranges(ranges: &[Range<Offset>]) -> String {
+    let mut listed: Vec<_> =
+        ranges.iter().take(RANGES_LISTED).map(|range| format!("{}-{}", range.start, range.end - 1)).collect();
+    listed.extend((ranges.len() > RANGES_LISTED).then(|| format!("and {} more ranges", ranges.len() - RANGES_LISTED)));
+    listed.join(", ")
+}

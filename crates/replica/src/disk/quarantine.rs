@@ -1,0 +1,93 @@
+//! The records that a log directory keeps after its replicas have given them up.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use raftsman_log::dir::{DirectoryError, LogDirectory, QuarantineKind, Quarantined};
+use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition, WallTime};
+
+use super::retired::RetiredReplicas;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Entry {
+    pub files: Quarantined,
+    pub bytes: u64,
+    /// The last offset and the leader epoch of a corrupt replica, once they have been read.
+    pub last_batch: Option<(Offset, LeaderEpoch)>,
+    /// Whether a verified copy of all its records exists, so that it may give way on a full disk.
+    pub is_redundant: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Quarantine(Mutex<Vec<Entry>>);
+
+impl Quarantine {
+    /// Lists what earlier processes have left.
+    pub fn load(&self, files: &LogDirectory) -> Result<(), DirectoryError> {
+        files.quarantined()?.into_iter().for_each(|quarantined| self.insert(files, quarantined));
+        Ok(())
+    }
+
+    /// Adds the directory that `create` makes at the given path, which is unused.
+    pub fn add<E>(
+        &self,
+        files: &LogDirectory,
+        (at, topic, kind): (TopicIdPartition, &Arc<str>, QuarantineKind),
+        now: WallTime,
+        create: impl FnOnce(&Path, &Quarantined) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let fs = files.file_system();
+        let mut quarantined = Quarantined { at, topic: Arc::clone(topic), since: now, kind };
+        while fs.exists(&files.quarantine_path(&quarantined)).unwrap_or(false) {
+            quarantined.since.0 += 1;
+        }
+        let path = files.quarantine_path(&quarantined);
+        if let Err(error) = create(&path, &quarantined) {
+            // The other kinds are copies, whose originals still exist.
+            if kind != QuarantineKind::Corrupt
+                && let Err(error) = fs.remove_directory(&path)
+            {
+                tracing::debug!(path = %path.display(), "cannot remove an incomplete copy: {error}");
+            }
+            return Err(error);
+        }
+        tracing::warn!(path = %path.display(), "keeping files in quarantine: {}", reason(kind));
+        self.insert(files, quarantined);
+        Ok(())
+    }
+
+    fn insert(&self, files: &LogDirectory, quarantined: Quarantined) {
+        let listed = files.file_system().list(&files.quarantine_path(&quarantined));
+        let bytes = listed.iter().flatten().map(|file| file.length).sum();
+        self.0.lock().push(Entry { files: quarantined, bytes, last_batch: None, is_redundant: false });
+    }
+
+    pub fn entries(&self) -> Vec<Entry> {
+        self.0.lock().clone()
+    }
+
+    pub fn update(&self, entry: Entry) {
+        if let Some(present) = self.0.lock().iter_mut().find(|present| present.files == entry.files) {
+            *present = entry;
+        }
+    }
+
+    /// Has an entry's files removed. Returns false if there is no such entry.
+    pub fn release(&self, files: &LogDirectory, retired: &RetiredReplicas, is_it: impl Fn(&Entry) -> bool) -> bool {
+        let mut entries = self.0.lock();
+        let Some(index) = entries.iter().position(is_it) else { return false };
+        let path = files.quarantine_path(&entries.remove(index).files);
+        tracing::info!(path = %path.display(), "removing files from quarantine");
+        retired.add(path, MonotonicTime::default());
+        true
+    }
+}
+
+pub(crate) fn reason(kind: QuarantineKind) -> &'static str {
+    match kind {
+        QuarantineKind::Corrupt => "the replica was corrupt, and is replaced by a copy from its leader",
+        QuarantineKind::Truncated => "committed records were truncated",
+        QuarantineKind::Skipped => "corrupt records were skipped",
+    }
+}

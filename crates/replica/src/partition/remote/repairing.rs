@@ -1,0 +1,52 @@
+//! Reads batches from object storage for the repair of a segment.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use raftsman_log::CopiedRange;
+use raftsman_records::split_batches;
+use raftsman_tiering::{BucketError, Reader, RemoteReadError};
+use raftsman_types::Offset;
+
+use crate::partition::Partition;
+
+impl Partition {
+    /// The first batches that tiered storage or the backup has of these offsets.
+    ///
+    /// # Errors
+    /// The object storage is unavailable.
+    pub async fn read_remote_range(
+        &self,
+        wanted: Range<Offset>,
+        max_bytes: usize,
+    ) -> Result<Option<CopiedRange>, BucketError> {
+        let log = self.state.lock().remote.log.clone();
+        let (Some(log), Some(remote), Some(folder)) = (log, &self.core.remote, self.folder()) else { return Ok(None) };
+        let from = wanted.start.max(log.start);
+        if from >= wanted.end.min(log.end) {
+            return Ok(None);
+        }
+        let mut objects = BTreeMap::new();
+        let read = loop {
+            let read =
+                Reader { log: &log, objects: &|address| objects.get(address).cloned() }.read(from, max_bytes, true);
+            match read {
+                Ok(Some(read)) => break read,
+                Ok(None) | Err(RemoteReadError::Undecodable) => return Ok(None),
+                Err(RemoteReadError::Missing(address)) => match address.load(&remote.reading, &folder).await {
+                    Ok(object) => drop(objects.insert(address, object)),
+                    Err(BucketError::NotFound(_) | BucketError::Damaged { .. }) => return Ok(None),
+                    Err(error) => return Err(error),
+                },
+            }
+        };
+        let batches: Vec<_> = split_batches(read.bytes.clone(), false).map_while(Result::ok).collect();
+        let Some(first) = batches.first().map(|batch| batch.base_offset()) else { return Ok(None) };
+        let (inside, after) = batches.split_at(batches.partition_point(|batch| batch.last_offset() < wanted.end));
+        // Without compaction, a gap before the first batch means that the object storage lacks records.
+        let start = if self.settings.read().log.compact { first.min(from) } else { first };
+        let end = after.first().map_or(read.next_offset, |next| next.base_offset()).min(wanted.end);
+        let batches = read.bytes.slice(..inside.iter().map(|batch| batch.size_in_bytes()).sum::<usize>());
+        Ok((start < end).then_some(CopiedRange { offsets: start..end, batches }))
+    }
+}

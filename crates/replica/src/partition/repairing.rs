@@ -1,0 +1,127 @@
+//! The steps of a repair that need the replica's lock. `repair` has the rest.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use raftsman_log::dir::QuarantineKind;
+use raftsman_log::{CopiedRange, Log, LogError, ReadError, RepairedSegment, SegmentRepair};
+use raftsman_types::{LeaderEpoch, Offset};
+
+use super::{Availability, Partition, ReplicaState, Role};
+use crate::{AppendError, FetchError};
+
+impl Partition {
+    /// Has the segment with this offset checked, and repaired if it is corrupt. Does not lock the
+    /// replica.
+    pub fn report_corruption(&self, offset: Offset, cause: &str) {
+        if self.core.findings.report((self.at, offset), &self.topic, cause) {
+            tracing::error!(partition = %self.name(), "a segment is corrupt: {cause}");
+        }
+    }
+
+    /// Reports a segment whose read has failed, and returns the reader's error.
+    pub(super) fn corrupt_read(&self, base_offset: Offset, error: &ReadError) -> FetchError {
+        self.report_corruption(base_offset, &error.to_string());
+        match self.core.findings.is_unrecoverable((self.at, base_offset)) {
+            true => FetchError::Damaged,
+            false => FetchError::Repairing,
+        }
+    }
+
+    /// Uses the log, unless the replica is closed or offline.
+    pub fn with_open_log<T>(&self, work: impl FnOnce(&mut Log) -> T) -> Option<T> {
+        let mut state = self.state.lock();
+        (state.availability == Availability::Online).then(|| work(&mut state.log))
+    }
+
+    /// Whether the log was opened with corrupt or missing batches that are not repaired yet.
+    pub fn is_incomplete(&self) -> bool {
+        self.state.lock().log.incomplete_segments().next().is_some()
+    }
+
+    /// See [`Log::begin_repair`].
+    pub fn begin_repair(self: &Arc<Self>, base_offset: Offset) -> Result<Option<SegmentRepair>, LogError> {
+        let mut state = self.state.lock();
+        if state.availability != Availability::Online {
+            return Ok(None);
+        }
+        let begun = state.log.begin_repair(base_offset, self.core.wall_time())?;
+        // That has flushed the log, and acks may be waiting for it.
+        self.update_durable_log_start(&mut state);
+        self.count_flushed(&mut state);
+        self.core.activity.note();
+        Ok(begun)
+    }
+
+    /// See [`Log::rebuild_indexes`]. `None` if the replica is closed or offline.
+    pub fn rebuild_segment_indexes(self: &Arc<Self>, base_offset: Offset) -> Option<Result<(), ReadError>> {
+        self.with_open_log(|log| log.rebuild_indexes(base_offset)).inspect(|_| self.queue_flush())
+    }
+
+    /// See [`Log::swap_repaired`].
+    pub fn swap_repaired(
+        self: &Arc<Self>,
+        repair: &SegmentRepair,
+        repaired: RepairedSegment,
+    ) -> Result<bool, LogError> {
+        let mut state = self.state.lock();
+        if state.availability != Availability::Online || !state.log.swap_repaired(repair, repaired)? {
+            return Ok(false);
+        }
+        state.swaps += 1;
+        state.readers.wake();
+        drop(state);
+        self.queue_flush();
+        Ok(true)
+    }
+
+    /// Batches for another replica's repair. Corruption that this finds is reported.
+    pub fn read_range(&self, wanted: Range<Offset>, max_bytes: usize) -> Result<Option<CopiedRange>, FetchError> {
+        let read = self.with_open_log(|log| log.read_range(wanted, max_bytes)).ok_or(FetchError::Storage)?;
+        read.map_err(|error| self.read_failed(&error))
+    }
+
+    /// Whether the log has committed the record with this offset and leader epoch, or deleted it.
+    pub fn has_committed(&self, offset: Offset, epoch: LeaderEpoch) -> bool {
+        let state = self.state.lock();
+        offset < state.high_watermark
+            && (offset < state.log.log_start_offset() || state.log.epoch_of(offset) == Some(epoch))
+    }
+
+    /// Makes a follower stop following, so that it cannot join the ISR while it is replaced. Returns
+    /// false for a leader.
+    pub fn withdraw(self: &Arc<Self>) -> bool {
+        let mut state = self.state.lock();
+        state.is_withdrawn = !matches!(state.role, Role::Leader(_));
+        if state.is_withdrawn {
+            self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
+        }
+        state.is_withdrawn
+    }
+
+    /// Lets the replica follow again when the metadata is applied next.
+    pub fn end_withdrawal(&self) {
+        self.state.lock().is_withdrawn = false;
+    }
+
+    /// Keeps the records from an offset on in quarantine. Call it before committed records are
+    /// truncated.
+    pub(super) fn quarantine_tail(&self, state: &mut ReplicaState, from: Offset) -> Result<(), LogError> {
+        if from.max(state.log.log_start_offset()) >= state.log.log_end_offset() {
+            return Ok(());
+        }
+        let (directory, now) = (self.directory(), self.core.wall_time());
+        let entry = (self.at, &self.topic, QuarantineKind::Truncated);
+        directory.quarantine.add(&directory.files, entry, now, |path, _| state.log.copy_tail(from, path, now))?;
+        self.core.findings.wake.notify_one();
+        Ok(())
+    }
+
+    /// Truncates a follower's log, and keeps the committed records among those that it removes.
+    pub(super) fn truncate_to_leader(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
+        if to < state.high_watermark {
+            self.quarantine_tail(state, to)?;
+        }
+        self.truncate_follower(state, to)
+    }
+}

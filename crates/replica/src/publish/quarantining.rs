@@ -1,0 +1,91 @@
+//! Replaces corrupt replicas with empty ones and keeps their files, or opens them as a last resort.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use raftsman_log::dir::QuarantineKind;
+use raftsman_log::{LogOpening, PreviousShutdown};
+use raftsman_metadata::{PartitionImage, RecoveryState};
+use raftsman_types::{TopicIdPartition, TopicPartition};
+
+use crate::partition::Partition;
+use crate::partition::core::Directory;
+use crate::settings::CurrentImage;
+use crate::{ReplicaManager, ReplicaRole};
+
+impl ReplicaManager {
+    /// Moves a closed replica's directory into quarantine. Returns whether its path is free.
+    pub(super) fn quarantine_replica(
+        &self,
+        directory: &Arc<Directory>,
+        (at, topic): (TopicIdPartition, &Arc<str>),
+        path: &Path,
+    ) -> bool {
+        let (core, files) = (&self.inner.core, &directory.files);
+        let entry = (at, topic, QuarantineKind::Corrupt);
+        let moved =
+            directory.quarantine.add(files, entry, core.wall_time(), |_, it| files.quarantine_replica(path, it));
+        core.findings.wake.notify_one();
+        moved.inspect_err(|error| directory.fail(core, error)).is_ok()
+    }
+
+    /// Opens a corrupt replica whose end is lost, if an unclean election has made it the leader. Its
+    /// missing offsets are then repaired or skipped like any others.
+    pub(super) fn open_elected(
+        &self,
+        name: &TopicPartition,
+        at: TopicIdPartition,
+        state: &PartitionImage,
+        image: &CurrentImage,
+    ) -> Option<Arc<Partition>> {
+        let core = &self.inner.core;
+        let is_elected = state.leader == Some(core.me()) && state.recovery_state == RecoveryState::Recovering;
+        // A simulation runs no repairs.
+        let is_elected = is_elected && self.inner.drivers.has_threads();
+        let mut damaged = self.inner.damaged.lock();
+        let replica = damaged.get(&at).filter(|replica| is_elected && !replica.is_intact)?;
+        let (directory, settings) = (Arc::clone(&replica.directory), image.settings(at.topic_id, &core.config));
+        let opening = LogOpening {
+            fs: Arc::clone(directory.files.file_system()),
+            directory: replica.path.clone(),
+            topic_id: at.topic_id,
+            config: Arc::new(settings.log.clone()),
+            shutdown: PreviousShutdown::Unclean,
+            recovery_point: directory.unopened.lock().get(name).copied().unwrap_or(0),
+            high_watermark: 0,
+            now: core.wall_time(),
+        };
+        let opened = opening.open_incomplete().and_then(|(mut log, _)| log.flush(core.wall_time()).map(|_| log));
+        let failed = |error: &_| tracing::error!(partition = %name, "the elected replica cannot be opened: {error}");
+        let mut log = opened.inspect_err(failed).ok()?;
+        damaged.remove(&at);
+        drop(damaged);
+        self.inner.memory.grant(&mut log);
+        let partition = Partition::new(Arc::clone(core), at, Arc::clone(&name.topic), directory, log, 0, settings);
+        self.inner.partitions.write().insert(at, Arc::clone(&partition));
+        Some(partition)
+    }
+
+    /// Replaces a withdrawn follower that has left the ISR, or lets it follow again. Returns whether
+    /// it was replaced. Blocks.
+    pub(crate) fn end_withdrawal(&self, replica: &Arc<Partition>, has_left_isr: bool) -> bool {
+        let (publishing, at) = (self.inner.publishing.lock(), replica.at);
+        replica.end_withdrawal();
+        let Some(image) = self.inner.core.current_image().filter(|_| !publishing.stopped) else { return false };
+        let is_replaced = has_left_isr
+            && self.partition(at).is_some_and(|present| Arc::ptr_eq(&present, replica))
+            && !replica.directory().is_offline()
+            && replica.snapshot().role == ReplicaRole::Idle
+            && replica.is_replaceable();
+        if is_replaced {
+            // The journal is not replayed into quarantined files.
+            replica.sync_files();
+            self.end([at].into_iter());
+            let findings = &self.inner.core.findings;
+            findings.of_partition(at).into_iter().for_each(|key| findings.remove(key));
+            self.quarantine_replica(replica.directory(), (at, &replica.topic), &replica.path());
+        }
+        self.apply_states(&[at].into(), &image);
+        is_replaced
+    }
+}

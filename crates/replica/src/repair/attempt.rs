@@ -1,0 +1,299 @@
+//! One attempt to repair a segment. It continues where the previous attempt has stopped.
+
+use std::io::ErrorKind;
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use parking_lot::Mutex;
+use raftsman_log::dir::QuarantineKind;
+use raftsman_log::{CopiedRange, LogError, ReadError, SegmentRepair, StorageError};
+use raftsman_metadata::PartitionImage;
+use raftsman_settings::node;
+use raftsman_types::{BrokerId, LeaderEpoch, Offset};
+
+use super::blocking;
+use super::peers::{PAGE_BYTES, Peer};
+use crate::ReplicaManager;
+use crate::corruption::{Obstacle, SegmentKey, list_ranges};
+use crate::partition::Partition;
+
+type SharedRepair = Arc<Mutex<SegmentRepair>>;
+
+pub(super) struct Attempt<'a> {
+    pub manager: &'a ReplicaManager,
+    pub key: SegmentKey,
+    pub repair: Option<SharedRepair>,
+    /// The offsets that an operator gives up if no copy of them is intact.
+    pub may_skip: Option<Range<Offset>>,
+}
+
+/// The replica under repair.
+struct Target {
+    partition: Arc<Partition>,
+    state: Arc<PartitionImage>,
+    repair: SharedRepair,
+}
+
+/// What the other copies have shown.
+#[derive(Default)]
+struct Sources {
+    /// The replicas that know of no corruption in their own logs.
+    intact: Vec<BrokerId>,
+    /// Why a copy that may have the missing records could not be read.
+    unavailable: Option<String>,
+    has_handed_over: bool,
+}
+
+fn waiting(reason: &str) -> Obstacle {
+    Obstacle::Waiting(reason.to_owned())
+}
+
+impl Attempt<'_> {
+    /// Succeeds if the finding is resolved, and returns the offsets that were skipped for that.
+    pub async fn run(&mut self) -> Result<Vec<Range<Offset>>, Obstacle> {
+        let Some(target) = self.examine().await? else { return Ok(Vec::new()) };
+        let sources = self.fetch(&target).await?;
+        let (missing, restores_original) = {
+            let repair = target.repair.lock();
+            (repair.missing(), repair.restores_original())
+        };
+        if !missing.is_empty() || !restores_original {
+            self.manager.inner.core.findings.confirm(self.key, missing.clone());
+            if sources.has_handed_over {
+                return Err(waiting("the leadership is moving to an intact replica"));
+            }
+            if let Some(leader) = target.state.leader.filter(|leader| sources.intact.contains(leader)) {
+                self.manager.recopy(&target.partition, &target.state, leader).await?;
+                self.record_repair(&target.partition);
+                return Ok(Vec::new());
+            }
+        }
+        let skipped = if missing.is_empty() { missing } else { self.give_up(&target, sources).await? };
+        self.swap(&target).await?;
+        let (findings, name) = (&self.manager.inner.core.findings, target.partition.name());
+        if skipped.is_empty() {
+            tracing::info!(partition = %name, "repaired the segment that begins at offset {}", self.key.1);
+            self.record_repair(&target.partition);
+        } else {
+            tracing::warn!(partition = %name, "skipped the corrupt records at offsets {}", list_ranges(&skipped));
+            let count: Offset = skipped.iter().map(|range| range.end - range.start).sum();
+            findings.skipped_offsets.fetch_add(count.unsigned_abs(), Ordering::Relaxed);
+        }
+        if !restores_original {
+            tracing::warn!(partition = %name, "the only intact copy of the repaired batches was compacted differently, so deleted keys may reappear");
+        }
+        Ok(skipped)
+    }
+
+    /// Reads the segment, unless an earlier attempt has. `None` if there is nothing to repair.
+    async fn examine(&mut self) -> Result<Option<Target>, Obstacle> {
+        let (core, (at, offset)) = (&self.manager.inner.core, self.key);
+        let Some(partition) = self.manager.inner.partitions.read().get(&at).cloned() else { return Ok(None) };
+        let (replica, earlier) = (Arc::clone(&partition), self.repair.clone());
+        let located = blocking(move || {
+            let has_settings = replica.snapshot().leader_epoch != LeaderEpoch::NONE;
+            replica.with_open_log(|log| {
+                let earlier = earlier.filter(|repair| log.update_repair(&mut repair.lock()));
+                Some((log.segment_of(offset)?, earlier, has_settings))
+            })
+        });
+        let Some((base_offset, earlier, has_settings)) = located.await.flatten() else { return Ok(None) };
+        self.repair = earlier;
+        if base_offset != offset {
+            core.findings.move_to(self.key, base_offset);
+            return Ok(None);
+        }
+        let state = core.current_image().filter(|_| has_settings).and_then(|image| image.partition(at).cloned());
+        let state = state.ok_or_else(|| waiting("the broker has no current metadata"))?;
+        if self.repair.is_none() {
+            let replica = Arc::clone(&partition);
+            let scanned = blocking(move || scan(&replica, base_offset)).await;
+            self.repair = scanned.map_err(|error| self.failed(&partition, &error))?.map(|it| Arc::new(Mutex::new(it)));
+        }
+        let Some(repair) = self.repair.clone() else { return Ok(None) };
+        let missing = repair.lock().missing();
+        if core.findings.confirm(self.key, missing) {
+            core.findings.found.fetch_add(1, Ordering::Relaxed);
+            if self.fail_worn_directory(&partition, &state) {
+                return Ok(None);
+            }
+        }
+        Ok(Some(Target { partition, state, repair }))
+    }
+
+    /// Takes a directory offline that keeps corrupting data, provided that another replica can lead.
+    fn fail_worn_directory(&self, partition: &Partition, state: &PartitionImage) -> bool {
+        let (core, directory) = (&self.manager.inner.core, partition.directory());
+        let repairs = core.findings.repairs_within_day(directory.id, core.now());
+        let setting = node::LOG_REPAIR_MAX_SEGMENTS_PER_DAY;
+        let is_worn = setting.value_in(&core.config.file).is_some_and(|limit| repairs >= limit.unsigned_abs() as usize)
+            && state.isr.iter().any(|id| *id != core.me());
+        if is_worn {
+            let name = setting.name();
+            let reason =
+                format!("another segment is corrupt after {repairs} repairs within a day ({name}); replace the disk");
+            directory.fail(core, &reason);
+        }
+        is_worn
+    }
+
+    /// Asks the other replicas, and then the object storage, for the missing offsets. A leader hands
+    /// over to the first in-sync replica that is intact.
+    async fn fetch(&mut self, target: &Target) -> Result<Sources, Obstacle> {
+        let (core, state, mut sources) = (&self.manager.inner.core, &target.state, Sources::default());
+        let mut others: Vec<BrokerId> = state.replicas.iter().copied().filter(|id| *id != core.me()).collect();
+        others.sort_by_key(|id| (state.leader != Some(*id), !state.isr.contains(id)));
+        for id in others {
+            let mut peer = Peer::new(core, id);
+            // Even with nothing missing, the decision to copy the replica again needs the leader's state.
+            let probe = (state.leader == Some(id) && !target.repair.lock().restores_original()).then_some(0..0);
+            let mut wanted = target.repair.lock().missing();
+            wanted.extend(probe);
+            wanted.reverse();
+            while let Some(range) = wanted.pop() {
+                let response = match peer.read(self.key.0, range.clone()).await {
+                    Ok(response) => response,
+                    Err(reason) => {
+                        sources.unavailable = Some(format!("broker {id} may have the records, but {reason}"));
+                        sources.intact.retain(|other| *other != id);
+                        break;
+                    }
+                };
+                sources.intact.retain(|other| *other != id);
+                if response.is_intact {
+                    sources.intact.push(id);
+                    if state.leader == Some(core.me()) && state.isr.contains(&id) && !sources.has_handed_over {
+                        sources.has_handed_over = self.manager.hand_over(&target.partition, state, id).await;
+                    }
+                }
+                wanted.extend(self.fill(target, range, response.copy).await?);
+            }
+        }
+        let mut wanted = target.repair.lock().missing();
+        while let Some(range) = wanted.pop() {
+            match target.partition.read_remote_range(range.clone(), PAGE_BYTES).await {
+                Ok(copy) => wanted.extend(self.fill(target, range, copy).await?),
+                Err(error) => {
+                    sources.unavailable = Some(format!("the object storage may have the records, but {error}"));
+                    break;
+                }
+            }
+        }
+        Ok(sources)
+    }
+
+    /// Takes a source's batches for a range. Returns the rest of the range, if the source may have it.
+    async fn fill(
+        &mut self,
+        target: &Target,
+        range: Range<Offset>,
+        copy: Option<CopiedRange>,
+    ) -> Result<Option<Range<Offset>>, Obstacle> {
+        let Some(copy) = copy.filter(|copy| copy.offsets.end > range.start) else { return Ok(None) };
+        self.manager.inner.core.findings.fetched_bytes.fetch_add(copy.batches.len() as u64, Ordering::Relaxed);
+        let rest = copy.offsets.end..range.end;
+        let is_taken = self.on_disk(target, move |repair| repair.fill(&copy)).await?;
+        Ok(Some(rest).filter(|rest| is_taken && !rest.is_empty()))
+    }
+
+    /// Handles the offsets that no other copy has provided. Returns those that are skipped.
+    async fn give_up(&mut self, target: &Target, sources: Sources) -> Result<Vec<Range<Offset>>, Obstacle> {
+        if let Some(reason) = sources.unavailable {
+            return Err(Obstacle::Waiting(reason));
+        }
+        let lost = self.on_disk(target, |repair| repair.relabel().map(|()| repair.missing())).await?;
+        let Some((first, last)) = lost.first().zip(lost.last()) else { return Ok(lost) };
+        let core = Arc::clone(&self.manager.inner.core);
+        core.findings.confirm(self.key, lost.clone());
+        if !self.may_skip.as_ref().is_some_and(|allowed| allowed.start <= first.start && last.end <= allowed.end) {
+            return Err(Obstacle::NoIntactCopy);
+        }
+        // If the swap fails, no later attempt may skip records without a new request.
+        self.repair = None;
+        let partition = Arc::clone(&target.partition);
+        let skip = move |repair: &mut SegmentRepair| {
+            let (directory, now) = (partition.directory(), core.wall_time());
+            let entry = (partition.at, &partition.topic, QuarantineKind::Skipped);
+            directory.quarantine.add(&directory.files, entry, now, |path, _| repair.copy_corrupt_bytes(path))?;
+            core.findings.wake.notify_one();
+            repair.skip(now)
+        };
+        self.on_disk(target, skip).await.map(|()| lost)
+    }
+
+    async fn swap(&mut self, target: &Target) -> Result<(), Obstacle> {
+        let (partition, repair) = (Arc::clone(&target.partition), Arc::clone(&target.repair));
+        let (core, size) = (Arc::clone(&self.manager.inner.core), repair.lock().size());
+        let swapped = blocking(move || {
+            if !partition.directory().has_space(size as usize, false) {
+                return Ok(None);
+            }
+            let repair = repair.lock();
+            partition.swap_repaired(&repair, repair.write(core.wall_time())?).map(Some)
+        });
+        match swapped.await.map_err(|error| self.failed(&target.partition, &error))? {
+            Some(true) => Ok(()),
+            Some(false) => Err(waiting("the segment has changed")),
+            None => Err(Obstacle::Waiting(format!("it needs {size} bytes of free disk space"))),
+        }
+    }
+
+    async fn on_disk<T: Send + 'static>(
+        &mut self,
+        target: &Target,
+        work: impl FnOnce(&mut SegmentRepair) -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<T, Obstacle> {
+        let repair = Arc::clone(&target.repair);
+        blocking(move || work(&mut repair.lock())).await.map_err(|error| self.failed(&target.partition, &error.into()))
+    }
+
+    /// The next attempt starts from the beginning. The directory goes offline if its disk has failed.
+    fn failed(&mut self, partition: &Partition, error: &LogError) -> Obstacle {
+        self.repair = None;
+        // Retention, compaction or a truncation may have changed the files meanwhile.
+        let may_be_race = matches!(error, LogError::Storage(error) if error.source.kind() == ErrorKind::NotFound || error.is_damage());
+        let (core, directory) = (&self.manager.inner.core, partition.directory());
+        let is_offline = partition.with_open_log(|log| log.offline_error().is_some()) == Some(true);
+        if is_offline || !may_be_race {
+            directory.log_failed(core, error);
+        } else if matches!(error, LogError::Storage(error) if error.is_damage()) {
+            // A disk that does not return what was written must reach the limit, too.
+            core.findings.record_repair(directory.id, core.now());
+            if let Some(state) = core.image().partition(partition.at) {
+                self.fail_worn_directory(partition, state);
+            }
+        }
+        Obstacle::Waiting(error.to_string())
+    }
+
+    fn record_repair(&self, partition: &Partition) {
+        let core = &self.manager.inner.core;
+        core.findings.repaired.fetch_add(1, Ordering::Relaxed);
+        core.findings.record_repair(partition.directory().id, core.now());
+    }
+}
+
+/// Reads a segment from the disk. `None` if its batches are intact or gone.
+fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<SegmentRepair>, LogError> {
+    let Some(mut repair) = partition.begin_repair(base_offset)? else { return Ok(None) };
+    if repair.scan()? {
+        // Otherwise the scan may have read another file, or none.
+        let is_current = partition.with_open_log(|log| log.update_repair(&mut repair)) == Some(true);
+        let changed = || StorageError {
+            operation: "examine",
+            path: partition.path(),
+            source: Arc::new(std::io::Error::new(ErrorKind::NotFound, "the segment has changed")),
+        };
+        return if is_current { Ok(Some(repair)) } else { Err(changed().into()) };
+    }
+    // A wrong index entry, or a corrupt page in memory, makes reads fail, too.
+    match partition.rebuild_segment_indexes(base_offset) {
+        Some(Err(ReadError::Damaged { .. })) => Ok(Some(repair)),
+        Some(Err(ReadError::Storage(error))) => Err(error.into()),
+        _ => {
+            tracing::warn!(partition = %partition.name(), "the batches of the segment at offset {base_offset} are intact, and are left as they are");
+            Ok(None)
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! Repairs corrupt segments, one at a time.
+//!
+//! A failed read, a compaction or the scrubber reports a segment to `corruption`. An [`attempt`] reads
+//! it again, and fetches the missing offsets from other replicas ([`peers`]) or from object storage.
+//! Only a complete and verified segment replaces the old one. [`quarantine`] expires the files that
+//! replicas have given up.
+
+mod attempt;
+mod peers;
+mod quarantine;
+mod recopy;
+
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use raftsman_types::{Offset, TopicIdPartition};
+
+use self::attempt::Attempt;
+use crate::ReplicaManager;
+use crate::corruption::{Corruption, Obstacle, RepairStatus, SegmentKey};
+use crate::manager::Replicas;
+use crate::partition::core::Core;
+
+/// The interval between checks of a quarantine that is not empty.
+const QUARANTINE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// What a request to skip corrupt records has done.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SkipOutcome {
+    pub skipped: Vec<Range<Offset>>,
+    /// Why corrupt records within the offsets are left, if any are.
+    pub obstacle: Option<String>,
+}
+
+/// Runs until the replicas are shut down or dropped.
+pub(crate) async fn drive(core: Arc<Core>, inner: Weak<Replicas>) {
+    let mut review_at = core.now();
+    while let Some(inner) = inner.upgrade() {
+        let manager = ReplicaManager { inner };
+        if let Some((_, key)) = core.findings.next_due().filter(|(due, _)| *due <= core.now()) {
+            manager.attempt_repair(key, None).await;
+        }
+        let has_quarantine = manager.has_quarantine();
+        if has_quarantine && review_at <= core.now() {
+            review_at = core.now() + QUARANTINE_INTERVAL;
+            let manager = manager.clone();
+            blocking(move || manager.review_quarantine()).await;
+        }
+        drop(manager);
+        let due = core.findings.next_due().map(|(due, _)| due).into_iter().chain(has_quarantine.then_some(review_at));
+        match due.min() {
+            Some(due) => drop(tokio::time::timeout(due.since(core.now()), core.findings.wake.notified()).await),
+            None => core.findings.wake.notified().await,
+        }
+    }
+}
+
+/// Runs work that may wait for a disk. Never returns if the runtime is shutting down.
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    match tokio::task::spawn_blocking(work).await {
+        Ok(outcome) => outcome,
+        Err(_) => std::future::pending().await,
+    }
+}
+
+impl ReplicaManager {
+    /// The open findings and the quarantine. Never blocks on a disk.
+    pub fn repair_status(&self) -> RepairStatus {
+        let (state, image) = (&self.inner.core.findings, self.inner.core.image());
+        let mut findings = state.describe();
+        findings.extend(self.inner.damaged.lock().iter().filter_map(|(at, replica)| {
+            let topic = Arc::clone(&image.topic(at.topic_id)?.name);
+            let message = format!(
+                "{} cannot be opened, and is copied again once another broker leads the partition; if none can, run \
+                 raftsman kafka-leader-election --election-type unclean --topic {topic} --partition {}",
+                replica.path.display(),
+                at.partition
+            );
+            Some(Corruption { at: *at, topic, offsets: None, is_unrecoverable: false, message })
+        }));
+        RepairStatus {
+            findings,
+            quarantine: self.describe_quarantine(),
+            found: state.found.load(Ordering::Relaxed),
+            repaired: state.repaired.load(Ordering::Relaxed),
+            skipped_offsets: state.skipped_offsets.load(Ordering::Relaxed),
+            fetched_bytes: state.fetched_bytes.load(Ordering::Relaxed),
+        }
+    }
+
+    /// Tries once more to repair a replica, and gives up the records within `offsets` that have no
+    /// intact copy. Intact records are never skipped.
+    pub fn skip_corrupt(&self, at: TopicIdPartition, offsets: Range<Offset>) -> crate::BoxFuture<'_, SkipOutcome> {
+        Box::pin(async move {
+            let (findings, mut outcome) = (&self.inner.core.findings, SkipOutcome::default());
+            for key in findings.of_partition(at) {
+                outcome.skipped.extend(self.attempt_repair(key, Some(offsets.clone())).await);
+            }
+            let overlaps = |left: &Range<Offset>| left.start < offsets.end && offsets.start < left.end;
+            let is_left = |left: &Corruption| left.at == at && left.offsets.as_ref().is_none_or(overlaps);
+            outcome.obstacle = self.repair_status().findings.into_iter().find(is_left).map(|left| left.message);
+            outcome
+        })
+    }
+
+    /// Returns the offsets that were skipped.
+    async fn attempt_repair(&self, key: SegmentKey, may_skip: Option<Range<Offset>>) -> Vec<Range<Offset>> {
+        let (core, findings) = (&self.inner.core, &self.inner.core.findings);
+        let mut repairs = findings.repairs.lock().await;
+        // A replica that was copied again leaves the repairs of its other segments behind.
+        repairs.retain(|(at, _), _| findings.has_any(*at));
+        let mut attempt = Attempt { manager: self, key, repair: repairs.remove(&key), may_skip };
+        let obstacle = match attempt.run().await {
+            Ok(skipped) => {
+                findings.remove(key);
+                return skipped;
+            }
+            Err(obstacle) => obstacle,
+        };
+        repairs.extend(attempt.repair.map(|repair| (key, repair)));
+        let is_lost = obstacle == Obstacle::NoIntactCopy;
+        if let Some(Corruption { topic, message, .. }) = findings.postpone(key, obstacle, core.now()) {
+            let partition = format!("{topic}-{}", key.0.partition);
+            match is_lost {
+                true => tracing::error!(%partition, "{message}"),
+                false => tracing::warn!(%partition, "{message}"),
+            }
+        }
+        Vec::new()
+    }
+}

@@ -1,0 +1,129 @@
+//! Both ends of the `ReadRange` method, with which a replica fetches batches from another one.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use raftsman_log::dir::QuarantineKind;
+use raftsman_log::{CopiedRange, salvage};
+use raftsman_rpc::replica as pb;
+use raftsman_rpc::replica::replication_client::ReplicationClient;
+use raftsman_rpc::{id_bytes, id_from_bytes};
+use raftsman_types::{BrokerId, Offset, TopicId, TopicIdPartition};
+use tonic::transport::Channel;
+use tonic::{Code, Status};
+
+use super::blocking;
+use crate::partition::core::Core;
+use crate::publish::address_of;
+use crate::{FetchError, ReplicaManager};
+
+/// The size of a response, apart from its last batch.
+pub(super) const PAGE_BYTES: usize = 4 << 20;
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The other broker may have to read a whole segment.
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
+
+pub(super) struct RangeResponse {
+    pub copy: Option<CopiedRange>,
+    /// Whether the replica is open, and no corruption of it is known.
+    pub is_intact: bool,
+}
+
+/// Another broker with a replica of the partition.
+pub(super) struct Peer<'a> {
+    core: &'a Core,
+    id: BrokerId,
+    client: Option<ReplicationClient<Channel>>,
+}
+
+impl Peer<'_> {
+    pub fn new(core: &Core, id: BrokerId) -> Peer<'_> {
+        Peer { core, id, client: None }
+    }
+
+    /// # Errors
+    /// Why the broker cannot tell whether it has these offsets.
+    pub async fn read(&mut self, at: TopicIdPartition, offsets: Range<Offset>) -> Result<RangeResponse, String> {
+        let request = pb::ReadRangeRequest {
+            broker_id: self.id.0,
+            topic_id: id_bytes(at.topic_id.0),
+            partition: at.partition,
+            start_offset: offsets.start,
+            end_offset: offsets.end,
+        };
+        let read = async {
+            self.connect().await?.read_range(request).await.map_err(|status| match status.code() {
+                Code::Unimplemented => "it has to be upgraded first".to_owned(),
+                _ => format!("it cannot be read: {}", status.message()),
+            })
+        };
+        let reply = tokio::time::timeout(READ_TIMEOUT, read).await.map_err(|_| "it does not respond")??.into_inner();
+        let copy = CopiedRange { offsets: reply.start_offset..reply.end_offset, batches: reply.records };
+        Ok(RangeResponse { copy: Some(copy).filter(|copy| !copy.offsets.is_empty()), is_intact: reply.is_intact })
+    }
+
+    async fn connect(&mut self) -> Result<ReplicationClient<Channel>, String> {
+        if let Some(client) = &self.client {
+            return Ok(client.clone());
+        }
+        let (image, config) = (self.core.image(), &self.core.config);
+        let address = address_of(&image, self.id).filter(|_| image.is_active(self.id)).ok_or("it is not running")?;
+        let failed =
+            |error: tonic::transport::Error| format!("it is unreachable: {}", raftsman_net::root_cause(&error));
+        let channel = raftsman_net::endpoint(&raftsman_net::join_host_port(&address.host, address.port))
+            .map_err(failed)?
+            .connect_with_connector(raftsman_net::connector(CONNECT_TIMEOUT, config.inter_broker_security.clone()))
+            .await
+            .map_err(failed)?;
+        let client = ReplicationClient::new(channel).max_decoding_message_size(2 * PAGE_BYTES + config.batch_bytes_max);
+        Ok(self.client.insert(client).clone())
+    }
+}
+
+impl ReplicaManager {
+    pub(crate) async fn serve_range(&self, request: pb::ReadRangeRequest) -> Result<pb::ReadRangeReply, Status> {
+        if request.broker_id != self.inner.core.me().0 {
+            return Err(Status::failed_precondition("its address belongs to another node"));
+        }
+        let id = id_from_bytes("topic_id", &request.topic_id).map_err(|e| Status::invalid_argument(e.to_string()))?;
+        let (manager, at) = (self.clone(), TopicIdPartition { topic_id: TopicId(id), partition: request.partition });
+        let read = blocking(move || manager.read_range(at, request.start_offset..request.end_offset)).await;
+        let RangeResponse { copy, is_intact } = read.map_err(Status::unavailable)?;
+        let CopiedRange { offsets, batches } =
+            copy.unwrap_or(CopiedRange { offsets: 0..0, batches: Default::default() });
+        Ok(pb::ReadRangeReply { start_offset: offsets.start, end_offset: offsets.end, records: batches, is_intact })
+    }
+
+    /// Reads from the replica or, failing that, from what is valid in its files or in quarantine.
+    fn read_range(&self, at: TopicIdPartition, wanted: Range<Offset>) -> Result<RangeResponse, String> {
+        let inner = &self.inner;
+        let replica = inner.partitions.read().get(&at).cloned();
+        let is_intact = || replica.is_some() && !inner.core.findings.has_any(at);
+        let was_intact = is_intact();
+        let mut places = Vec::new();
+        match replica.as_ref().map(|replica| (replica, replica.read_range(wanted.clone(), PAGE_BYTES))) {
+            Some((_, Ok(Some(copy)))) => return Ok(RangeResponse { copy: Some(copy), is_intact: is_intact() }),
+            Some((_, Ok(None))) => {}
+            Some((replica, Err(FetchError::Repairing | FetchError::Damaged))) => {
+                places.push((replica.directory().clone(), replica.path()));
+            }
+            Some((_, Err(error))) => return Err(error.to_string()),
+            None if self.offline_directories() > 0 => return Err("a log directory is offline".to_owned()),
+            None => {}
+        }
+        let is_intact = was_intact && places.is_empty();
+        places.extend(inner.damaged.lock().get(&at).map(|replica| (replica.directory.clone(), replica.path.clone())));
+        for directory in inner.directories.iter().filter(|directory| !directory.is_offline()) {
+            let entries = directory.quarantine.entries().into_iter().map(|entry| entry.files);
+            let entries = entries.filter(|files| files.at == at && files.kind != QuarantineKind::Skipped);
+            places.extend(entries.map(|files| (directory.clone(), directory.files.quarantine_path(&files))));
+        }
+        for (directory, path) in places {
+            let copy = salvage(&**directory.files.file_system(), &path, wanted.clone(), PAGE_BYTES);
+            if let Some(copy) = copy.map_err(|error| error.to_string())? {
+                return Ok(RangeResponse { copy: Some(copy), is_intact });
+            }
+        }
+        Ok(RangeResponse { copy: None, is_intact })
+    }
+}

@@ -1,0 +1,76 @@
+//! Decides when files leave the quarantine.
+
+use std::sync::Arc;
+
+use raftsman_log::dir::QuarantineKind;
+use raftsman_log::last_salvageable_batch;
+use raftsman_settings::node;
+use raftsman_types::{LeaderEpoch, TopicIdPartition, WallTime};
+
+use crate::ReplicaManager;
+use crate::corruption::QuarantineEntry;
+use crate::disk::quarantine::{Entry, reason};
+use crate::partition::core::Directory;
+
+impl ReplicaManager {
+    fn quarantined(&self) -> impl Iterator<Item = (&Arc<Directory>, Entry)> {
+        let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
+        online.flat_map(|directory| directory.quarantine.entries().into_iter().map(move |entry| (directory, entry)))
+    }
+
+    pub(super) fn has_quarantine(&self) -> bool {
+        self.quarantined().next().is_some()
+    }
+
+    fn expiry_of(&self, entry: &Entry) -> WallTime {
+        let retention_ms = node::LOG_QUARANTINE_RETENTION_MS.value_in(&self.inner.core.config.file);
+        WallTime(entry.files.since.0.saturating_add(retention_ms.unwrap_or(i64::MAX)))
+    }
+
+    pub(super) fn describe_quarantine(&self) -> Vec<QuarantineEntry> {
+        let describe = |(directory, entry): (&Arc<Directory>, Entry)| QuarantineEntry {
+            at: entry.files.at,
+            path: directory.files.quarantine_path(&entry.files),
+            bytes: entry.bytes,
+            reason: reason(entry.files.kind),
+            expires: self.expiry_of(&entry),
+            topic: entry.files.topic,
+        };
+        self.quarantined().map(describe).collect()
+    }
+
+    /// Removes what has expired, and marks what may give way on a full disk. Blocks on the disks.
+    pub(crate) fn review_quarantine(&self) {
+        let core = &self.inner.core;
+        for (directory, mut entry) in self.quarantined() {
+            let (fs, path) = (directory.files.file_system(), directory.files.quarantine_path(&entry.files));
+            let is_corrupt_replica = entry.files.kind == QuarantineKind::Corrupt;
+            let is_needed = is_corrupt_replica && self.awaits_copy(entry.files.at);
+            let has_expired =
+                !is_needed && self.expiry_of(&entry) <= core.wall_time() && core.deletion_permit().is_some();
+            // An operator may have removed the directory.
+            if has_expired || fs.exists(&path).is_ok_and(|exists| !exists) {
+                directory.quarantine.release(&directory.files, &directory.retired, |it| it.files == entry.files);
+                core.housekeeping.wake();
+            } else if is_corrupt_replica {
+                if entry.last_batch.is_none() && !is_needed {
+                    match last_salvageable_batch(&**fs, &path) {
+                        Ok(last) => entry.last_batch = last.or(Some((-1, LeaderEpoch::NONE))),
+                        Err(error) => tracing::debug!("cannot compare a quarantined replica with its copy: {error}"),
+                    }
+                }
+                let copy = self.partition(entry.files.at).filter(|_| !is_needed).zip(entry.last_batch);
+                entry.is_redundant = copy.is_some_and(|(copy, (offset, epoch))| copy.has_committed(offset, epoch));
+                directory.quarantine.update(entry);
+            }
+        }
+    }
+
+    /// Whether this broker should have a replica that is in sync and intact, but has not.
+    fn awaits_copy(&self, at: TopicIdPartition) -> bool {
+        let core = &self.inner.core;
+        let Some(image) = core.current_image() else { return true };
+        let assigned = image.partition(at).filter(|state| state.has_replica(core.me()));
+        assigned.is_some_and(|state| !state.isr.contains(&core.me()) || core.findings.has_any(at))
+    }
+}

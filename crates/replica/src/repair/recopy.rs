@@ -1,0 +1,77 @@
+//! What a corrupt replica asks of the controller: a leader hands over, and a follower whose log
+//! cannot take the leader's batches leaves the ISR to be copied again.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_metadata::PartitionImage;
+use raftsman_types::{BrokerId, ErrorCode};
+
+use super::blocking;
+use crate::corruption::Obstacle;
+use crate::partition::Partition;
+use crate::{IsrChange, ReplicaManager};
+
+const METADATA_POLL: Duration = Duration::from_millis(20);
+const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
+
+impl ReplicaManager {
+    /// Moves the leadership to an intact in-sync replica. Returns whether it has moved.
+    pub(super) async fn hand_over(&self, partition: &Partition, state: &PartitionImage, successor: BrokerId) -> bool {
+        let outcome = self.rely_on(partition, state, successor).await;
+        match &outcome {
+            Ok(()) => {
+                tracing::info!(partition = %partition.name(), "moved the leadership to broker {successor}, whose replica is intact")
+            }
+            Err(error) => {
+                tracing::warn!(partition = %partition.name(), "cannot move the leadership to broker {successor}: {error}")
+            }
+        }
+        outcome.is_ok()
+    }
+
+    /// Puts a follower into quarantine, and creates an empty one.
+    pub(super) async fn recopy(
+        &self,
+        partition: &Arc<Partition>,
+        state: &PartitionImage,
+        leader: BrokerId,
+    ) -> Result<(), Obstacle> {
+        let outcome = match partition.withdraw() {
+            true => self.rely_on(partition, state, leader).await,
+            false => Err("it leads the partition".to_owned()),
+        };
+        let (manager, replica, has_left_isr) = (self.clone(), Arc::clone(partition), outcome.is_ok());
+        if blocking(move || manager.end_withdrawal(&replica, has_left_isr)).await {
+            return Ok(());
+        }
+        let reason = outcome.err().unwrap_or_else(|| "the partition's state has changed".to_owned());
+        Err(Obstacle::Waiting(format!("the replica has to be copied again, but {reason}")))
+    }
+
+    /// Tells the controller that this replica is corrupt and another one is not. Returns when the
+    /// metadata has the resulting leader epoch.
+    async fn rely_on(&self, partition: &Partition, state: &PartitionImage, intact: BrokerId) -> Result<(), String> {
+        let (core, at) = (&self.inner.core, partition.at);
+        let change = IsrChange {
+            at,
+            leader_epoch: state.leader_epoch,
+            partition_epoch: state.partition_epoch,
+            new_isr: Vec::new(),
+            recovered: false,
+            log_epoch: None,
+            intact_replica: Some(intact),
+        };
+        let results = core.link.alter_partition(vec![change]).await.map_err(|failure| failure.to_string())?;
+        match results.first().map_or(ErrorCode::UnknownServerError, |result| result.error) {
+            ErrorCode::None => {}
+            error => return Err(format!("the controller has rejected the request with {error}")),
+        }
+        let applied = async {
+            while core.image().partition(at).is_some_and(|now| now.leader_epoch <= state.leader_epoch) {
+                tokio::time::sleep(METADATA_POLL).await;
+            }
+        };
+        tokio::time::timeout(METADATA_TIMEOUT, applied).await.map_err(|_| "the metadata is delayed".to_owned())
+    }
+}

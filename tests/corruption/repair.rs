@@ -1,0 +1,146 @@
+//! Corrupt batches as clients and operators see them.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use raftsman_client::{ElectionType, NewTopic, Producer, ProducerOptions, ProducerRecord, ReadRequest};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
+use raftsman_types::TopicPartition;
+
+const RECORDS: i64 = 30;
+
+fn partition() -> TopicPartition {
+    TopicPartition { topic: "t".into(), partition: 0 }
+}
+
+/// Creates a topic with several segments, and one batch for each record.
+fn fill(cluster: &ProcessCluster, replicas: &[i32]) {
+    let configs = [("internal.segment.bytes".to_owned(), "1024".to_owned())].into_iter().collect();
+    let topic = NewTopic { name: "t".to_owned(), assignments: vec![replicas.to_vec()], configs, ..NewTopic::default() };
+    cluster.tools().create(&topic);
+    cluster.tools().wait_until_in_sync("t", replicas.len());
+    let written = cluster.tools().ask(async |client| {
+        let producer = Producer::new(client.clone(), ProducerOptions::default());
+        for offset in 0..RECORDS {
+            let value = Some(format!("record {offset:<20}").into());
+            producer.send(ProducerRecord { topic: "t".into(), value, ..ProducerRecord::default() }).await?.await?;
+        }
+        Ok(())
+    });
+    written.expect("the records are acknowledged");
+}
+
+/// Flips a bit in each segment of a stopped node's replica that has this text.
+fn flip_bit(replica: &Path, text: &str) {
+    let paths = fs::read_dir(replica).expect("the replica exists").flatten().map(|file| file.path());
+    let flipped = paths.filter(|path| path.extension().is_some_and(|it| it == "log")).filter_map(|path| {
+        let mut bytes = fs::read(&path).expect("the segment can be read");
+        let position = bytes.windows(text.len()).position(|it| it == text.as_bytes())?;
+        bytes[position] ^= 1;
+        Some(fs::write(&path, bytes).expect("the segment can be written"))
+    });
+    assert_eq!(flipped.count(), 1);
+}
+
+/// The offsets that a consumer reads, or the first error that it cannot retry.
+fn read(cluster: &ProcessCluster) -> Result<Vec<i64>, String> {
+    let read = cluster.tools().ask(async |client| {
+        let (mut offsets, mut from) = (Vec::new(), 0);
+        while from < RECORDS {
+            let request =
+                ReadRequest { from, max_bytes: 1 << 20, max_wait: Duration::from_millis(100), read_committed: false };
+            let read = client.read_records(&partition(), request).await?;
+            offsets.extend(read.records.iter().map(|record| record.offset));
+            from = read.next;
+        }
+        Ok(offsets)
+    });
+    read.map_err(|error| error.to_string())
+}
+
+fn wait_until_healthy(cluster: &ProcessCluster) {
+    wait_until("the cluster to be healthy", PATIENCE, || cluster.tools().run("health", &[]).is_ok());
+}
+
+#[test]
+fn consumers_and_coordinators_get_past_corrupt_batches_of_their_leader() {
+    let settings = [("offsets.topic.num.partitions", "1"), ("auto.leader.rebalance.enable", "false")];
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &settings));
+    cluster.tools().create_topic("other", 1, 1);
+    let commit = |cluster: &ProcessCluster, group: &str, topic: &str| {
+        let offsets = [(TopicPartition { topic: topic.into(), partition: 0 }, 7)].into();
+        cluster.tools().ask(async |client| client.alter_offsets(group, &offsets).await).expect("it is committed");
+    };
+    commit(&cluster, "first", "other");
+    cluster.tools().wait_until_in_sync("__consumer_offsets", 3);
+    let victim = cluster.tools().describe("__consumer_offsets").expect("it exists")[0].replicas[0];
+    fill(&cluster, &[victim, victim % 3 + 1]);
+    commit(&cluster, "readers", "t");
+    // Many later batches, so that the node does not read the corrupt one when it starts.
+    (0..60).for_each(|_| commit(&cluster, "later", "other"));
+    cluster.node(victim).stop(PATIENCE);
+    flip_bit(&cluster.node(victim).data().join("t-0"), "record 12 ");
+    flip_bit(&cluster.node(victim).data().join("__consumer_offsets-0"), "readers");
+    cluster.node(victim).start();
+    wait_until_healthy(&cluster);
+    cluster.tools().ask(async |client| client.elect_leaders(ElectionType::Preferred, None).await).expect("it leads");
+
+    cluster.node(victim).wait_for_line(&["repaired the segment", "__consumer_offsets-0"]);
+    let committed = cluster.tools().ask(async |client| client.committed_offsets("readers").await).expect("it loads");
+    assert_eq!(committed[&partition()].offset, 7);
+    assert_eq!(read(&cluster), Ok(Vec::from_iter(0..RECORDS)));
+    cluster.node(victim).wait_for_line(&["repaired the segment", "t-0"]);
+    assert_ne!(cluster.tools().leader("t", 0), victim);
+    wait_until_healthy(&cluster);
+}
+
+#[test]
+fn the_only_replica_names_its_corrupt_offsets_and_the_command_that_skips_them() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    fill(&cluster, &[1]);
+    cluster.node(1).stop(PATIENCE);
+    let replica = cluster.node(1).data().join("t-0");
+    flip_bit(&replica, "record 12 ");
+    cluster.node(1).start();
+    cluster.tools().wait_until_in_sync("t", 1);
+    wait_until("a consumer to fail", PATIENCE, || read(&cluster).is_err_and(|error| error.contains("CORRUPT_MESSAGE")));
+
+    let line = cluster.node(1).wait_for_line(&["raftsman skip-corrupt"]);
+    assert!(line.contains("--topic t --partition 0 --offsets 12-12"), "{line}");
+    cluster.tools().run("health", &[]).expect_err("records are lost");
+    let skip =
+        |offsets| cluster.tools().run("skip-corrupt", &["--topic", "t", "--partition", "0", "--offsets", offsets]);
+    assert!(skip("0-11").expect_err("these are intact").contains("Nothing was skipped"));
+    assert_eq!(skip("12-12").as_deref(), Ok("Skipped offsets 12-12 of t-0 on broker 1.\n"));
+    let remaining = Vec::from_iter((0..RECORDS).filter(|offset| *offset != 12));
+    assert_eq!(read(&cluster), Ok(remaining.clone()));
+    wait_until_healthy(&cluster);
+
+    cluster.node(1).restart();
+    assert_eq!(wait_until_some("the records", PATIENCE, || read(&cluster).ok()), remaining);
+}
+
+#[test]
+fn the_only_replica_continues_after_a_crash_has_lost_its_end() {
+    let settings = [("replica.high.watermark.checkpoint.interval.ms", "50"), ("log.journal.bytes", "0")];
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
+    fill(&cluster, &[1]);
+    let data = cluster.node(1).data();
+    wait_until("the recovery point to be written", PATIENCE, || {
+        fs::read_to_string(data.join("recovery-point-offset-checkpoint")).is_ok_and(|text| text.contains("t 0 30"))
+            && !data.join("t-0/recovery-point-cap").exists()
+    });
+    cluster.node(1).kill();
+    flip_bit(&data.join("t-0"), "record 29 ");
+    cluster.node(1).start();
+    let election = ["--election-type", "unclean", "--topic", "t", "--partition", "0"];
+    wait_until("a leader", PATIENCE, || {
+        let _may_fail = cluster.tools().run("kafka-leader-election", &election);
+        !cluster.node(1).lines_with(&["skip-corrupt --topic t --partition 0 --offsets 29-29"]).is_empty()
+    });
+    let skip = ["--topic", "t", "--partition", "0", "--offsets", "29-29"];
+    cluster.tools().run("skip-corrupt", &skip).expect("the record is skipped");
+    assert_eq!(read(&cluster), Ok(Vec::from_iter(0..29)));
+    wait_until_healthy(&cluster);
+}
