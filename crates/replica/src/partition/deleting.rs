@@ -7,6 +7,7 @@ use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
 
 use super::cleanup::log_retention;
+use super::core::Directory;
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::requests::waiters::CommitOutcome;
 use crate::{DeleteRecordsError, RecordsDeleted};
@@ -161,9 +162,7 @@ impl Partition {
     /// crash would restore an earlier start, the checkpoint file is written soon.
     pub(super) fn log_start_moved(self: &Arc<Self>, state: &mut ReplicaState) {
         let (log_start_offset, durable_log_start_offset) = (state.log.log_start_offset(), state.durable_log_start);
-        if durable_log_start_offset < log_start_offset {
-            self.directory().queue_checkpoint(&self.core);
-        }
+        self.queue_log_start(state);
         match &mut state.role {
             Role::Idle => {}
             Role::Leader(leader) => {
@@ -178,6 +177,43 @@ impl Partition {
                 let event = FollowerEvent::LogStartMoved { log_start_offset, durable_log_start_offset };
                 self.step_follower(state, event, None);
             }
+        }
+    }
+
+    fn queue_log_start(self: &Arc<Self>, state: &ReplicaState) {
+        if state.durable_log_start >= state.log.log_start_offset() {
+            return;
+        }
+        match self.is_start_independent(state) {
+            true => self.core.housekeeping.log_start(Arc::clone(self)),
+            false => self.directory().queue_checkpoint(&self.core),
+        }
+    }
+
+    /// Whether the log start offset can be checkpointed without the other offsets. A log that was
+    /// created or truncated since the last full checkpoint ignores the files until the next one.
+    fn is_start_independent(&self, state: &ReplicaState) -> bool {
+        state.availability == Availability::Online
+            && !self.is_future()
+            && state.log.accepts_checkpointed_start(state.log.log_start_offset())
+    }
+
+    /// The log start offset and the log's generation, unless the replica needs a full checkpoint.
+    pub fn start_to_checkpoint(&self, directory: &Arc<Directory>) -> Option<(Offset, u64)> {
+        let state = self.state.lock_for_visit();
+        (self.is_start_independent(&state) && Arc::ptr_eq(self.directory(), directory))
+            .then(|| (state.log.log_start_offset(), state.log.generation()))
+    }
+
+    /// The result of [`start_to_checkpoint`](Self::start_to_checkpoint) is on the disk.
+    pub fn start_checkpointed(self: &Arc<Self>, directory: &Arc<Directory>, (start, generation): (Offset, u64)) {
+        let mut state = self.state.lock_for_visit();
+        let is_same_log = state.log.generation() == generation && Arc::ptr_eq(self.directory(), directory);
+        if is_same_log && state.availability == Availability::Online {
+            state.checkpointed_start = start;
+            self.update_durable_log_start(&mut state);
+        } else {
+            self.directory().queue_checkpoint(&self.core);
         }
     }
 
@@ -197,9 +233,7 @@ impl Partition {
             self.directory().log_failed(&self.core, &error);
             return None;
         }
-        if state.durable_log_start < state.log.log_start_offset() {
-            self.directory().queue_checkpoint(&self.core);
-        }
+        self.queue_log_start(state);
         self.queue_flush();
         state.readers.wake();
         Some(state.log_start_event())

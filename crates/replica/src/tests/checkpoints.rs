@@ -43,6 +43,29 @@ fn the_more_replicas_there_are_the_rarer_are_checkpoints_for_first_records() {
 }
 
 #[test]
+fn a_new_log_start_is_durable_without_a_checkpoint_of_the_other_offsets() {
+    let mut broker = Broker::start();
+    ["a", "b", "c"].into_iter().for_each(|value| broker.produce(value));
+    let delete = |broker: &mut Broker, offset| {
+        broker.replicas.manager().delete_records(AT, offset).unwrap();
+        let is_durable = |_| {
+            broker.settle();
+            broker.replicas.manager().partition(AT).unwrap().low_watermark() == Some(offset)
+        };
+        assert!((0..5).any(is_durable), "{offset}");
+    };
+    delete(&mut broker, 1);
+    let files = |broker: &Broker| broker.replicas.manager().partition(AT).unwrap().directory().clone();
+    let high_watermarks = files(&broker).files.read_high_watermarks().unwrap();
+    broker.produce("d");
+    delete(&mut broker, 4);
+    assert_eq!(files(&broker).files.read_high_watermarks().unwrap(), high_watermarks);
+    broker.restart(true);
+    let state = broker.replicas.manager().partition_state(AT).unwrap();
+    assert_eq!((state.log_start_offset, state.high_watermark), (4, 4));
+}
+
+#[test]
 fn housekeeping_wakes_for_a_checkpoint_that_had_to_wait() {
     let broker = Broker::start();
     let manager = broker.replicas.manager();
