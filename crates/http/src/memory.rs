@@ -21,8 +21,12 @@ impl Budget {
         Budget { permits: Semaphore::const_new(limit), limit: AtomicUsize::new(limit) }
     }
 
+    pub fn limit(&self) -> usize {
+        self.limit.load(Ordering::Relaxed)
+    }
+
     pub fn used(&self) -> usize {
-        self.limit.load(Ordering::Relaxed).saturating_sub(self.permits.available_permits())
+        self.limit().saturating_sub(self.permits.available_permits())
     }
 
     fn shrink_to(&self, limit: usize) {

@@ -1,6 +1,7 @@
 //! Limits the memory of responses that clients have not read yet.
 
 use bytes::Bytes;
+use raftsman_broker::config::MemoryBudgets;
 use tokio::sync::SemaphorePermit;
 
 use crate::memory::RESPONSES;
@@ -26,6 +27,9 @@ pub(crate) fn admit(body: Bytes) -> Option<Bytes> {
     if body.len() <= SMALL_BYTES {
         return Some(body);
     }
-    let _room = RESPONSES.permits.try_acquire_many(body.len().try_into().ok()?).ok()?;
+    // A response that exceeds the budget of a small node is sent alone.
+    let bytes =
+        if body.len() <= MemoryBudgets::HTTP_RESPONSES_MAX { body.len().min(RESPONSES.limit()) } else { body.len() };
+    let _room = RESPONSES.permits.try_acquire_many(bytes.try_into().ok()?).ok()?;
     Some(Bytes::from_owner(LargeAnswer { body, _room }))
 }
