@@ -166,9 +166,9 @@ impl Partition {
                 match effect {
                     FollowerEffect::Subscribe { log_end_offset, last_epoch, flushed_offset, log_start_offset } => {
                         // The leader treats the records reported here as written.
-                        if self.directory().disk.is_unresponsive() || !self.write_out(state) {
-                            // The disk is full, too many files are open, or a truncation would
-                            // block the stream, so the follower subscribes later.
+                        if !self.write_out(state) {
+                            // The disk is full or too many files are open, so the follower
+                            // subscribes later.
                             events.push(FollowerEvent::AppendRefused);
                             continue;
                         }
@@ -180,6 +180,10 @@ impl Partition {
                     FollowerEffect::Append => {
                         let records = payload.take().unwrap_or_default();
                         events.extend(self.append_from_leader(state, leader_epoch, records));
+                    }
+                    // A truncation would block the stream, which also serves other directories.
+                    FollowerEffect::Truncate { .. } | FollowerEffect::Restart { .. } if self.is_disk_unresponsive() => {
+                        events.push(FollowerEvent::AppendRefused);
                     }
                     FollowerEffect::Truncate { to } | FollowerEffect::Restart { at: to }
                         if self.would_lose_all(state, to) =>
@@ -253,6 +257,10 @@ impl Partition {
             let incident = Incident::Truncated { leader, committed: to < state.high_watermark && !is_rewound };
             self.core.incident_in(self.at, incident, || format!("{} from offset {end} to {to}", self.name()));
         }
+    }
+
+    fn is_disk_unresponsive(&self) -> bool {
+        self.directory().disk.is_unresponsive()
     }
 
     fn check_disk(&self) -> FollowerEvent {
