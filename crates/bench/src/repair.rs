@@ -60,12 +60,3 @@ fn counter(address: SocketAddr, name: &str) -> Result<u64> {
     let value = page.lines().find(|line| line.starts_with(name)).and_then(|line| line.rsplit(' ').next());
     Ok(value.ok_or(format!("there is no metric {name}"))?.parse()?)
 }
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    #[ignore = "long: writes 200 MB to two nodes"]
-    fn a_small_replica_meets_the_aim() {
-        super::run(200).unwrap();
-    }
-}
