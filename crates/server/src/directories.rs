@@ -317,11 +317,16 @@ fn corruption(
             data_in(path, any_partition).map(|found| format!("{} is missing, but {found} is there", file.display()))
         }
         Ok(Some(found)) => {
-            let has_other_node_id = found.node_id != copy.node_id && found.directory_id == copy.directory_id;
-            (has_other_node_id || found.is_corruption_of(copy))
+            let has_flipped_node_id = found.directory_id == copy.directory_id
+                && differ_in_one_bit(&found.node_id.to_string(), &copy.node_id.to_string());
+            (has_flipped_node_id || found.is_corruption_of(copy))
                 .then(|| format!("{} is corrupt, because its IDs are not the ones that were written", file.display()))
         }
     }
+}
+
+fn differ_in_one_bit(one: &str, other: &str) -> bool {
+    one.len() == other.len() && one.bytes().zip(other.bytes()).map(|(a, b)| (a ^ b).count_ones()).sum::<u32>() == 1
 }
 
 /// The name of a directory with data in `path`.

@@ -153,6 +153,7 @@ mod tests {
             own,
             metadata_dir: PathBuf::new(),
             earlier_life: None,
+            reform_command: String::new(),
             misses: RwLock::default(),
             moves: RwLock::default(),
         }
