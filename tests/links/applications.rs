@@ -6,7 +6,7 @@ use super::rig::{GROUP, assert_has, start};
 
 #[test]
 fn a_promoted_topic_stays_in_the_account_until_the_link_is_deleted() {
-    let ((_source, old), (mut destination, new)) = (start(&[]), start(&[]));
+    let ((mut source, old), (mut destination, new)) = (start(&[]), start(&[]));
     for topic in ["orders", "invoices", "scratch"] {
         old.write(topic, "a b c");
     }
@@ -41,7 +41,10 @@ fn a_promoted_topic_stays_in_the_account_until_the_link_is_deleted() {
     new.try_run("link resume east").expect_err("the promotion cannot be cancelled any more");
     new.run("link delete east --force --dry-run");
     new.run("link exclude east --topic orders,new");
-    new.run("link delete east");
+    new.promote("");
+    source.kill_all_at_once();
+    assert_has(&new.try_run("link promote east").expect_err("the source may have grown"), &["unknown"]);
+    assert_has(&new.run("link delete east"), &["unknown", "deleted"]);
 }
 
 #[test]

@@ -99,15 +99,16 @@ fn record(running: &RunningLink, started: Instant, used: SourceUse, outcome: Res
         Err(error) => {
             let is_earlier_error = |kind: &str, subject: &str| kind == NoteKind::Unchecked.name() && subject.is_empty();
             status.notes.retain(|it| !is_about_promotion(&it.kind) && !is_earlier_error(&it.kind, &it.subject));
+            // `describe` prints the error of a link that copies.
+            let cause = if used == SourceUse::Watched { format!(": {error}") } else { ".".to_owned() };
+            let message = format!("It is unknown whether the source has new records{cause}");
+            status.notes.push(note(NoteKind::Unchecked, "", &message));
             Some(error)
         }
     };
     // The source of a finished migration may be shut down.
     if used == SourceUse::Watched {
-        (status.synced_at, status.incomplete_since) = (None, None);
-        status.notes.extend(error.take().map(|error| {
-            note(NoteKind::Unchecked, "", &format!("It is unknown whether the source has new records: {error}"))
-        }));
+        (status.synced_at, status.incomplete_since, error) = (None, None, None);
     }
     match (&error, &status.error) {
         (None, Some(_)) => tracing::info!(link = %running.name, "the link copies topics and group offsets again"),

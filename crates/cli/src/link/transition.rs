@@ -41,7 +41,8 @@ pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Fail
         say!("These topics would become writable once everything is copied. {DRY_RUN}");
         return Ok(());
     }
-    if Summary::of_link(&link).read_only > 0 {
+    let is_repeated = Summary::of_link(&link).read_only == 0;
+    if !is_repeated {
         say!("The promotion continues if you interrupt this command. `raftsman link resume` cancels it.");
     }
     wait(client, arguments, is_writable).await?;
@@ -50,6 +51,10 @@ pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Fail
     let mut missing = problem_notes(&link);
     if link.state == "failed-over" && (topics.is_empty() || link.topics.iter().any(|it| it.state == "failed-over")) {
         missing.push("The link was failed over, so it is unknown what the source has.".to_owned());
+    }
+    // The source may have grown since an earlier promotion.
+    if is_repeated && is_source_unreadable(&link) {
+        missing.push("The source cannot be read, so it is unknown whether it has new records.".to_owned());
     }
     fail_on(missing, &format!("the topics of link {} are writable, but something may be missing", link.name))?;
     print_writable(&link);
@@ -64,6 +69,11 @@ fn with_problems_of(mut link: DescribedLink, topics: &[String]) -> DescribedLink
         link.notes.retain(|note| !note.is_problem || selected(&note.subject));
     }
     link
+}
+
+/// Whether the last comparison with the source failed as a whole.
+fn is_source_unreadable(link: &DescribedLink) -> bool {
+    link.notes.iter().any(|note| note.kind == "unchecked" && note.subject.is_empty())
 }
 
 fn fail_on(problems: Vec<String>, outcome: &str) -> Result<(), Failure> {
@@ -198,7 +208,7 @@ fn progress(link: &DescribedLink, is_final: fn(&str) -> bool) -> String {
         lines.extend(reasons.into_iter().take(REASONS_SHOWN));
     }
     // A source that only throttles the fetches still answers the link coordinator.
-    let is_lost = link.sync_error.is_some() && Summary::of_topics(&link.topics).is_unavailable;
+    let is_lost = is_source_unreadable(link) && Summary::of_topics(&link.topics).is_unavailable;
     if is_lost && link.topics.iter().any(|topic| topic.state == "promoting") {
         lines.extend(link.sync_error.as_ref().map(ToString::to_string));
         lines.push("If the source is lost, use `raftsman link failover`.".to_owned());

@@ -13,7 +13,7 @@ use crate::api::{CloseReason, Context};
 
 const DENIED: &str = "Viewing cluster links requires the Describe permission on the cluster.";
 
-const HIDDEN: &str = "The link has a problem with a topic or group that you may not describe.";
+const HIDDEN: &str = "The link has a problem with a topic that you may not describe.";
 
 pub async fn handle(
     ctx: &Context,
@@ -33,18 +33,16 @@ pub async fn handle(
     Ok(DescribeLinksResponse { links, ..Default::default() })
 }
 
-/// Removes the topics and groups that the caller may not describe. Their problems still fail the link.
+/// Removes the topics that the caller may not describe. Their problems still fail the link. As in
+/// ListGroups, Describe on the cluster suffices to see the groups.
 fn hide_unauthorized(ctx: &Context, link: &mut DescribedLink) {
-    let may_describe = |resource: Resource<'_>| ctx.permits(Operation::Describe, resource);
-    let is_visible = |note: &LinkNote| match NoteKind::from_name(&note.kind) {
-        _ if note.subject.is_empty() => true,
-        Some(kind) if kind.is_about_group() => may_describe(Resource::Group(&note.subject)),
-        Some(kind) if !kind.is_about_topic() => true,
-        _ => may_describe(Resource::Topic(&note.subject)),
+    let may_describe = |topic: &str| ctx.permits(Operation::Describe, Resource::Topic(topic));
+    let is_visible = |note: &LinkNote| {
+        let is_about_topic = NoteKind::from_name(&note.kind).is_none_or(NoteKind::is_about_topic);
+        !is_about_topic || note.subject.is_empty() || may_describe(&note.subject)
     };
-    let hidden_topics: Vec<_> = link.topics.extract_if(.., |it| !may_describe(Resource::Topic(&it.name))).collect();
+    let hidden_topics: Vec<_> = link.topics.extract_if(.., |topic| !may_describe(&topic.name)).collect();
     let hidden_problems = link.notes.extract_if(.., |note| !is_visible(note)).filter(|note| note.is_problem).count();
-    link.following_groups.retain(|id| may_describe(Resource::Group(id)));
     let hidden = Summary::of_topics(&hidden_topics);
     if hidden_problems > 0 || hidden.failed > 0 || hidden.is_unavailable {
         let (kind, subject) = (NoteKind::Permission.name().into(), Str::default());
