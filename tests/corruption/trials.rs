@@ -199,7 +199,9 @@ fn the_cluster_survives_any_corrupt_file() {
     for _ in 0..number("RAFTSMAN_CORRUPTION_TRIALS", 300) {
         let fault = [Fault::FlipBit, Fault::FlipBit, Fault::Truncate, Fault::Remove][trials.random.random_range(0..4)];
         let state = [State::Running, State::Stopped, State::Killed][trials.random.random_range(0..3)];
-        trials.run(kind.as_deref(), fault, state);
+        // A clean shutdown removes the journal.
+        let needs_kill = state == State::Stopped && kind.as_ref().is_some_and(|kind| kind.contains("journal"));
+        trials.run(kind.as_deref(), fault, if needs_kill { State::Killed } else { state });
     }
     trials.report();
 }

@@ -92,7 +92,7 @@ impl SledStore {
         Ok(has_files || has_values)
     }
 
-    /// Writes values of any size, as earlier releases did.
+    /// Writes values of any size and does not count the write, as earlier releases did.
     pub fn apply(&self, batch: Vec<Write>) -> io::Result<()> {
         let mut changes = sled::Batch::default();
         for write in batch {
@@ -101,11 +101,7 @@ impl SledStore {
                 Write::Remove(key) => changes.remove(key),
             }
         }
-        let mut writes = self.writes.lock().unwrap_or_else(PoisonError::into_inner);
-        changes.insert(flush_marker::NAME, flush_marker::encode(*writes + 1));
-        self.db.apply_batch(changes).map_err(of_sled)?;
-        *writes += 1;
-        Ok(())
+        self.db.apply_batch(changes).map_err(of_sled)
     }
 
     fn sync_directory_if_changed(&self) -> io::Result<()> {
@@ -218,13 +214,17 @@ impl MetaStore for SledStore {
         Ok(last.map(|(key, value)| (key.to_vec(), value.to_vec())))
     }
 
-    fn write(&self, batch: Vec<Write>) -> io::Result<()> {
+    fn write(&self, mut batch: Vec<Write>) -> io::Result<()> {
         for write in &batch {
             if let Write::Put(_, value) = write {
                 assert!(value.len() <= MAX_VALUE_BYTES, "a value of {} bytes would leave sled's file", value.len());
             }
         }
-        self.apply(batch)
+        let mut writes = self.writes.lock().unwrap_or_else(PoisonError::into_inner);
+        batch.push(Write::Put(flush_marker::NAME.into(), flush_marker::encode(*writes + 1)));
+        self.apply(batch)?;
+        *writes += 1;
+        Ok(())
     }
 
     fn sync(&self) -> io::Result<()> {

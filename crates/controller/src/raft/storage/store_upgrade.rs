@@ -116,7 +116,7 @@ mod tests {
     /// index after the last entry.
     fn old_store(path: &Path) -> u64 {
         let store = SledStore::open(path).unwrap();
-        store.write(vec![Write::Put(b"mvote".to_vec(), b"a vote".to_vec())]).unwrap();
+        store.apply(vec![Write::Put(b"mvote".to_vec(), b"a vote".to_vec())]).unwrap();
         let mut index = FIRST;
         while files_in(&path.join("blobs")) == 0 {
             assert!(index < FIRST + 20, "sled moves pages of such values out of its file");
