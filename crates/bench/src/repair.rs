@@ -5,8 +5,9 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::FileExt;
 use std::time::{Duration, Instant};
 
-use raftsman_client::NewTopic;
+use raftsman_client::{NewTopic, ReadRequest};
 use raftsman_testkit::{ClusterOptions, ProcessCluster, free_ports, http, try_wait_until};
+use raftsman_types::TopicPartition;
 
 use crate::report::{Result, figure};
 
@@ -35,8 +36,14 @@ pub fn run(megabytes: u64) -> Result {
     segment.write_all_at(&[byte[0] ^ 1], position)?;
 
     let began = Instant::now();
-    let read = ["--topic", TOPIC, "--messages", &(segment_bytes / RECORD_BYTES).to_string()];
-    tools.run("kafka-consumer-perf-test", &read)?;
+    tools.ask(async |client| {
+        let (at, mut from) = (TopicPartition { topic: TOPIC.into(), partition: 0 }, 0);
+        while from < (segment_bytes / RECORD_BYTES) as i64 {
+            let request = ReadRequest { from, max_bytes: 8 << 20, max_wait: Duration::ZERO, read_committed: false };
+            from = client.read_records(&at, request).await?.next;
+        }
+        Ok(())
+    })?;
     let is_repaired = || {
         let mut byte_now = [0];
         File::open(&path).and_then(|file| file.read_exact_at(&mut byte_now, position)).is_ok() && byte_now == byte
