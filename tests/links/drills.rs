@@ -86,7 +86,11 @@ fn drill_and_fail_back(nodes: usize) {
         }
         wait_until("a healthy standby", PATIENCE, || new.try_run("health").is_ok());
     }
+    fail_over_and_back(&mut primary, &standby);
+}
 
+fn fail_over_and_back(primary: &mut RegistryCluster, standby: &RegistryCluster) {
+    let (old, new) = (Side(primary.cluster.access()), Side(standby.cluster.access()));
     new.run("link pause east");
     let end = new.offset(&at("orders", 0), OffsetAt::Latest);
     old.write("orders", "stranded");
@@ -107,7 +111,7 @@ fn drill_and_fail_back(nodes: usize) {
     );
     old.run("link promote back");
     assert!(copied_bytes(&old, "back") < 20_000 && is_quarantined(&primary.cluster, "stranded"));
-    assert_eq!((old.committed("orders"), schema(&primary, id)), (Some(1), schema(&standby, id)));
+    assert_eq!((old.committed("orders"), schema(primary, id)), (Some(1), schema(standby, id)));
     old.run("link delete back");
     old.write("orders", "home");
     assert_has(&new.run("link rewind east"), &["No partition was truncated"]);
@@ -121,7 +125,20 @@ fn drill_and_fail_back(nodes: usize) {
 
 #[test]
 fn a_rewind_restores_what_the_drill_has_removed_or_changed() {
-    let ((_source, old), (_destination, new)) = (start(&[]), start(&[]));
+    remove_and_restore(1);
+}
+
+#[test]
+#[ignore = "long: restarts three nodes"]
+fn a_rewind_restores_every_replica_also_one_that_is_down() {
+    remove_and_restore(3);
+}
+
+fn remove_and_restore(nodes: usize) {
+    let ((_source, old), replicas) = (start(&[]), nodes.to_string());
+    let settings = [&SETTINGS[..], &[("default.replication.factor", &replicas)]].concat();
+    let mut destination = ProcessCluster::start(&ClusterOptions::new(nodes, &settings));
+    let new = Side(destination.access());
     old.create_topic("state", 1, &COMPACTED);
     let topics = ["state", "purged", "wider", "deleted", "moved"];
     topics.iter().for_each(|topic| old.write(topic, "1a 2b"));
@@ -141,18 +158,28 @@ fn a_rewind_restores_what_the_drill_has_removed_or_changed() {
     old.write("taken", "theirs");
     new.write("taken", "ours");
 
+    if nodes > 1 {
+        destination.kill_and_wait_until_missed(3, "state");
+    }
     let printed = new.run("link rewind east");
+    destination.start_nodes();
     assert_has(
         &printed,
         &["purged 0 none start", "wider: It has more", "moved: The topic was promoted", "taken: The topic is not"],
     );
     assert_eq!([new.read("moved"), new.read("taken")], ["0:1a 1:2b 2:production", "0:ours"]);
     assert!(!new.run("kafka-configs --describe --topic purged").contains("5000 "));
-    assert_has(&new.try_run("link rewind east --topic typo").unwrap_err(), &["no topic typo"]);
+    assert_has(&new.try_run("link rewind east --topic typo").expect_err("no such topic"), &["no topic typo"]);
     new.run("link rewind east --topic taken,moved");
     topics.iter().chain(&["taken"]).for_each(|topic| assert_same(&old, &new, topic));
     assert_has(&new.run("topics deleted"), &["taken", "wider"]);
     new.promote("");
+    for id in (1..=nodes as i32).filter(|_| nodes > 1) {
+        wait_until("all replicas", PATIENCE, || new.try_run("health").is_ok());
+        destination.kill_and_wait_until_missed(id, "state");
+        topics.iter().for_each(|topic| assert_same(&old, &new, topic));
+        destination.start_nodes();
+    }
 }
 
 #[test]
