@@ -108,7 +108,9 @@ fn the_only_replica_names_its_corrupt_offsets_and_the_command_that_skips_them() 
 
     let line = cluster.node(1).wait_for_line(&["raftsman skip-corrupt"]);
     assert!(line.contains("--topic t --partition 0 --offsets 12-12"), "{line}");
-    cluster.tools().run("health", &[]).expect_err("records are lost");
+    cluster.node(1).restart();
+    cluster.tools().wait_until_in_sync("t", 1);
+    cluster.tools().run("health", &[]).expect_err("records are lost, also after a restart");
     let skip =
         |offsets| cluster.tools().run("skip-corrupt", &["--topic", "t", "--partition", "0", "--offsets", offsets]);
     assert!(skip("0-11").expect_err("these are intact").contains("Nothing was skipped"));

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
+use std::path::Path;
 
 use raftsman_types::Offset;
 
 use super::partition_files::{base_offset_of, has_snapshot};
+use super::recovery::Keeping;
 use super::{Log, LogOpening, OpeningWork, Recovery};
 use crate::error::{IoContext, LogError, StorageError, segment_base_offset};
 use crate::fs::OpenMode;
@@ -17,11 +19,12 @@ impl LogOpening {
     /// Like [`open`](Self::open), but a corrupt segment is kept as it is and listed by
     /// [`Log::incomplete_segments`], provided that the log's last batch is intact. Lost batches at the
     /// end may never have been replicated, so the replica must not claim them in an election.
+    /// If recovery truncates valid batches, it creates the directory `quarantine` for them.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
-    pub fn open_for_repair(self, report: &dyn Fn(OpeningWork)) -> Result<(Log, Recovery), LogError> {
-        self.open_corrupt(report, false)
+    pub fn open_for_repair(self, report: &dyn Fn(OpeningWork), quarantine: &Path) -> Result<(Log, Recovery), LogError> {
+        self.open_corrupt(report, Some(quarantine), false)
     }
 
     /// Like [`open_for_repair`](Self::open_for_repair), but a log whose end is lost ends at its
@@ -30,12 +33,17 @@ impl LogOpening {
     /// # Errors
     /// As for [`Log::open_unsynced`].
     pub fn open_incomplete(self) -> Result<(Log, Recovery), LogError> {
-        self.open_corrupt(&|_| (), true)
+        self.open_corrupt(&|_| (), None, true)
     }
 
-    fn open_corrupt(self, report: &dyn Fn(OpeningWork), may_lose_end: bool) -> Result<(Log, Recovery), LogError> {
+    fn open_corrupt(
+        self,
+        report: &dyn Fn(OpeningWork),
+        truncated_in: Option<&Path>,
+        may_lose_end: bool,
+    ) -> Result<(Log, Recovery), LogError> {
         let storage = LogStorage::new(self.fs.clone(), self.directory.as_path());
-        let mut opened = self.clone().open(report);
+        let mut opened = self.clone().open_keeping(report, Keeping { corrupt_segments: false, truncated_in });
         let Err(LogError::DamagedBelowRecoveryPoint { recovery_point, .. }) = opened else { return opened };
         let Some(end) = end_of_log(&storage, recovery_point, may_lose_end)? else { return opened };
         let mut corrupt = Vec::new();
@@ -45,7 +53,12 @@ impl LogOpening {
                 break;
             }
             corrupt.push((base_offset, *position));
-            opened = Log::open_left(self.clone(), 0, &|bytes| report(OpeningWork::Checked(bytes)), true);
+            opened = Log::open_left(
+                self.clone(),
+                0,
+                &|bytes| report(OpeningWork::Checked(bytes)),
+                Keeping { corrupt_segments: true, truncated_in },
+            );
         }
         // A segment that has just become a sealed one was loaded without checking its batches.
         for segment in opened.iter_mut().flat_map(|(log, _)| &mut log.segments) {

@@ -27,7 +27,7 @@ mod transactions;
 mod truncation;
 
 pub(crate) use conversion::CONVERSION_RESERVE_BYTES;
-pub(crate) use partition_files::{base_offset_of, is_replica_file, read_topic_id};
+pub(crate) use partition_files::{CORRUPT_SUFFIX, base_offset_of, is_replica_file, read_topic_id};
 
 pub use append::AppendInfo;
 pub use journalling::{GroupTicket, JournalTicket};

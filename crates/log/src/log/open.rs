@@ -11,7 +11,7 @@ use super::partition_files::{
     CAP_NAME, Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_topic_id, snapshot_path,
     snapshots_among, topic_id_path, write_caps, write_first_caps, write_topic_id,
 };
-use super::recovery::{LoadedSegments, Recovery, SegmentLoader};
+use super::recovery::{Keeping, LoadedSegments, Recovery, SegmentLoader};
 use super::swap_recovery::finish_swaps;
 use super::{Log, TailCache};
 use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_there};
@@ -67,14 +67,22 @@ impl LogOpening {
     /// # Errors
     /// As for [`Log::open_unsynced`].
     pub fn open(self, report: &dyn Fn(OpeningWork)) -> Result<(Log, Recovery), LogError> {
+        self.open_keeping(report, Keeping::default())
+    }
+
+    pub(super) fn open_keeping(
+        self,
+        report: &dyn Fn(OpeningWork),
+        keeping: Keeping<'_>,
+    ) -> Result<(Log, Recovery), LogError> {
         let checked = |bytes| report(OpeningWork::Checked(bytes));
-        match Log::open_left(self.clone(), 0, &checked, false) {
+        match Log::open_left(self.clone(), 0, &checked, keeping) {
             Err(LogError::LegacyFormat { .. }) => {
                 let storage = LogStorage::new(Arc::clone(&self.fs), self.directory.as_path());
                 let converted = |bytes| report(OpeningWork::Converted(bytes));
                 let converter =
                     Converter { storage: &storage, segment_bytes_max: SEGMENT_BYTES_MAX, converted: &converted };
-                Log::open_left(self, converter.convert_all()?, &checked, false)
+                Log::open_left(self, converter.convert_all()?, &checked, keeping)
             }
             opened => opened,
         }
@@ -151,7 +159,7 @@ impl Log {
         opening: LogOpening,
         converted: usize,
         checked: &dyn Fn(u64),
-        keeps_corrupt: bool,
+        keeping: Keeping<'_>,
     ) -> Result<(Log, Recovery), LogError> {
         let LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark, now } = opening;
         let storage = LogStorage::new(fs, directory);
@@ -186,7 +194,7 @@ impl Log {
             now,
             epochs: stored_epochs.as_ref(),
             checked,
-            keeps_corrupt,
+            keeping,
         };
         let mut loaded = loader.load(&files)?;
         loaded.recovery.converted_segments = converted;
@@ -212,6 +220,7 @@ impl Log {
         }
         // The checkpoint file may still have the high watermark of an earlier partition of this name.
         log.transactions_replicated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
+        log.restore_corruption_marks(&entries)?;
         log.restore_producers(snapshots_among(&entries))?;
         // Many logs are opened at once, and most of them are not used soon.
         log.segments.iter_mut().for_each(Segment::close_file);

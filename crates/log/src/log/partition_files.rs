@@ -25,6 +25,8 @@ use crate::storage::LogStorage;
 pub(super) const CAP_NAME: &str = "recovery-point-cap";
 const TOPIC_ID_NAME: &str = "partition.metadata";
 const SNAPSHOT_SUFFIX: &str = ".snapshot";
+/// An empty file beside a segment that is known to be corrupt.
+pub(crate) const CORRUPT_SUFFIX: &str = ".corrupt";
 
 /// The topic id in a partition's directory, if there is one.
 pub(crate) fn read_topic_id(fs: &dyn FileSystem, directory: &Path) -> Result<Option<TopicId>, LogError> {
@@ -122,7 +124,7 @@ pub(crate) fn is_replica_file(entry: &DirectoryEntry) -> bool {
     while let Some(stem) = states.iter().find_map(|state| name.strip_suffix(state)) {
         name = stem;
     }
-    let suffixes = [".log", ".index", ".timeindex", ".txnindex", SNAPSHOT_SUFFIX];
+    let suffixes = [".log", ".index", ".timeindex", ".txnindex", SNAPSHOT_SUFFIX, CORRUPT_SUFFIX];
     !entry.is_directory
         && ([TOPIC_ID_NAME, EPOCH_FILE_NAME, CAP_NAME].contains(&name)
             || suffixes.iter().any(|suffix| base_offset_of(name, suffix).is_some()))

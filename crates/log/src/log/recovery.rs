@@ -11,6 +11,7 @@ use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, LogError, ReadError, StorageError};
 use crate::fs::OpenMode;
 use crate::index::TransactionIndex;
+use crate::repair::keep_truncated;
 use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, WalkEnd};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
@@ -46,8 +47,16 @@ pub(super) struct SegmentLoader<'a> {
     pub(super) now: WallTime,
     /// Called now and then with the number of bytes checked since the last call.
     pub(super) checked: &'a dyn Fn(u64),
+    pub(super) keeping: Keeping<'a>,
+}
+
+/// What opening a log keeps of corrupt files.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Keeping<'a> {
     /// Whether a sealed segment with corrupt or missing flushed batches is marked instead of being an error.
-    pub(super) keeps_corrupt: bool,
+    pub(super) corrupt_segments: bool,
+    /// A directory to create for valid batches that follow the point where recovery truncates the log.
+    pub(super) truncated_in: Option<&'a Path>,
 }
 
 /// The result of reading a segment batch by batch.
@@ -100,7 +109,7 @@ impl SegmentLoader<'_> {
         let mut rest: Vec<(Offset, u64)> = files.iter().rev().map(|(base, length)| (*base, *length)).collect();
         let (mut cut, mut overlapping) = (None, Vec::new());
         while let Some((base_offset, length)) = rest.pop() {
-            if self.keeps_corrupt && !loaded.segments.is_empty() && self.lacks_end(&loaded, base_offset)? {
+            if self.keeping.corrupt_segments && !loaded.segments.is_empty() && self.lacks_end(&loaded, base_offset)? {
                 loaded.segments.last_mut().into_iter().for_each(|previous| previous.is_incomplete = true);
                 loaded.log_end_offset = base_offset;
             }
@@ -283,7 +292,7 @@ impl SegmentLoader<'_> {
         if let Some(problem) = problem {
             refuse_legacy_format(self.storage, &segment.path(self.storage), position)?;
             if next_offset < self.recovery_point && !whole {
-                if let Some(end) = next_base.filter(|end| self.keeps_corrupt && *end > next_offset) {
+                if let Some(end) = next_base.filter(|end| self.keeping.corrupt_segments && *end > next_offset) {
                     return Ok(self.keep_corrupt(loaded, segment, length, end).map(|()| true)?);
                 }
                 segment.size = position;
@@ -292,6 +301,7 @@ impl SegmentLoader<'_> {
             }
             self.refuse_wrong_epoch(loaded)?;
             tracing::info!(segment = %segment.path(self.storage).display(), position, %problem, "truncating an incomplete write at the end of the log");
+            keep_truncated(self.storage, self.keeping.truncated_in, base_offset, Some(position))?;
             segment.cut_tail(self.storage, position)?;
             loaded.recovery.truncated_bytes += length - position;
         }
@@ -385,6 +395,7 @@ impl SegmentLoader<'_> {
     fn remove_behind_cut(&self, loaded: &mut LoadedSegments, rest: &[(Offset, u64)]) -> Result<(), StorageError> {
         // Newest first, so that a crash in between leaves no gap.
         for (base_offset, length) in rest {
+            keep_truncated(self.storage, self.keeping.truncated_in, *base_offset, None)?;
             Segment::unread(self.storage, *base_offset, *length, self.now).remove(self.storage)?;
             loaded.recovery.truncated_bytes += length;
             loaded.recovery.removed_segments += 1;

@@ -5,21 +5,39 @@ use std::ops::Range;
 use std::path::Path;
 
 use raftsman_records::BatchHeader;
-use raftsman_types::{Offset, ProducerEpoch, WallTime};
+use raftsman_types::{Offset, WallTime};
 
 use super::Log;
-use super::partition_files::list_snapshots;
+use super::partition_files::{CORRUPT_SUFFIX, base_offset_of, list_snapshots, read_snapshot};
 use crate::atomic_file::{parent, remove_if_there};
 use crate::error::{IoContext, LogError, ReadError, StorageError};
-use crate::fs::OpenMode;
-use crate::index::AbortedTransaction;
-use crate::repair::{CopiedRange, RepairTarget, RepairedSegment, SegmentRepair, copy_range};
+use crate::fs::{DirectoryEntry, OpenMode};
+use crate::repair::{CopiedRange, KnownTransactions, RepairTarget, RepairedSegment, SegmentRepair, copy_range};
 use crate::segment::Segment;
 
 impl Log {
     /// The base offsets of the segments that were found to be corrupt when the log was opened.
     pub fn incomplete_segments(&self) -> impl Iterator<Item = Offset> {
         self.segments.iter().filter(|segment| segment.is_incomplete).map(|segment| segment.base_offset)
+    }
+
+    /// Like [`Log::incomplete_segments`], with the segments whose repair an earlier process has begun.
+    pub fn corrupt_segments(&self) -> impl Iterator<Item = Offset> {
+        let corrupt = self.segments.iter().filter(|segment| segment.is_incomplete || segment.is_marked_corrupt);
+        corrupt.map(|segment| segment.base_offset)
+    }
+
+    /// Notes which segments are marked as corrupt, and removes the marks of those that are gone.
+    pub(super) fn restore_corruption_marks(&mut self, entries: &[DirectoryEntry]) -> Result<(), StorageError> {
+        for entry in entries {
+            let Some(base_offset) = base_offset_of(&entry.name, CORRUPT_SUFFIX) else { continue };
+            let found = self.segments.iter_mut().find(|segment| segment.base_offset == base_offset);
+            match found.filter(|_| base_offset < self.log_end_offset) {
+                Some(segment) => segment.is_marked_corrupt = true,
+                None => remove_if_there(&*self.storage.fs, &self.storage.directory.join(&entry.name))?,
+            }
+        }
+        Ok(())
     }
 
     /// The base offset of the segment that has an offset, if any.
@@ -46,13 +64,7 @@ impl Log {
         }
         self.flush(now)?;
         let (segment, end) = (&self.segments[index], self.segments[index + 1].base_offset);
-        let aborted = match segment.transactions.entries(&self.storage, base_offset) {
-            Err(error) if error.is_damage() => Vec::new(),
-            entries => entries?,
-        };
-        let with_epoch = |aborted: AbortedTransaction| {
-            (aborted, self.producers.get(aborted.producer_id).map_or(ProducerEpoch(0), |entry| entry.epoch))
-        };
+        let transactions = self.known_transactions(base_offset..end)?;
         Ok(Some(SegmentRepair::new(RepairTarget {
             storage: self.storage.clone(),
             offsets: base_offset..end,
@@ -65,8 +77,19 @@ impl Log {
             is_before_gap: segment.is_before_gap || end - base_offset > i64::from(i32::MAX),
             index_interval_bytes: self.config.index_interval_bytes,
             epochs: self.epochs.clone(),
-            aborted: aborted.into_iter().map(with_epoch).collect(),
+            transactions,
         })))
+    }
+
+    fn known_transactions(&self, segment: Range<Offset>) -> Result<KnownTransactions, StorageError> {
+        let at_start = read_snapshot(&self.storage, segment.start)?.map(|it| it.producers.active()).unwrap_or_default();
+        match self.aborted_transactions(segment.start, segment.end) {
+            Ok(aborted) => {
+                Ok(KnownTransactions { at_start, at_end: self.producers.active(), aborted, is_incomplete: false })
+            }
+            Err(ReadError::Storage(error)) if !error.is_damage() => Err(error),
+            Err(_) => Ok(KnownTransactions { is_incomplete: true, ..KnownTransactions::default() }),
+        }
     }
 
     /// Tells a repair which records have been deleted meanwhile. Returns false if its segment has
@@ -100,6 +123,7 @@ impl Log {
         let rebuilds = repair.target.is_incomplete || !repair.restores_original();
         let swapped = self.replace_segment(index, segment, &repaired.path, rebuilds);
         self.take_offline_on_error(swapped)?;
+        repair.mark(false);
         if !repair.restores_original() {
             // The fetched batches may have records that this log had compacted away.
             self.compacted_upto = self.compacted_upto.min(repair.base_offset());

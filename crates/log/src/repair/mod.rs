@@ -8,11 +8,14 @@
 mod salvage;
 mod scan;
 mod segment_repair;
+mod skipping;
 mod writing;
 
+pub(crate) use salvage::keep_truncated;
 pub use salvage::{last_salvageable_batch, salvage};
 pub(crate) use scan::SegmentBytes;
 pub(crate) use segment_repair::RepairTarget;
 pub use segment_repair::{CopiedRange, SegmentRepair};
+pub(crate) use skipping::KnownTransactions;
 pub use writing::RepairedSegment;
 pub(crate) use writing::copy_range;

@@ -7,10 +7,13 @@ use std::path::{Path, PathBuf};
 
 use raftsman_types::{LeaderEpoch, Offset};
 
-use super::{CopiedRange, SegmentBytes};
+use super::{CopiedRange, SegmentBytes, copy_range};
+use crate::atomic_file::{parent, remove_if_there};
 use crate::error::{IoContext, StorageError};
-use crate::fs::FileSystem;
+use crate::fs::{FileSystem, OpenMode};
 use crate::log::base_offset_of;
+use crate::segment::Segment;
+use crate::storage::LogStorage;
 
 /// The first consecutive valid batches that have some of these offsets and none after them, up to
 /// about `max_bytes`. Their leader epochs are not checked.
@@ -73,6 +76,47 @@ pub fn last_salvageable_batch(
         }
     }
     Ok(last)
+}
+
+/// Keeps a segment, or its bytes from `cut_at` on, in `directory` if a batch there is valid.
+/// Recovery is about to remove them, but they may have been acknowledged after the last checkpoint.
+pub(crate) fn keep_truncated(
+    storage: &LogStorage,
+    directory: Option<&Path>,
+    base_offset: Offset,
+    cut_at: Option<u64>,
+) -> Result<(), StorageError> {
+    let (Some(directory), fs, from) = (directory, &*storage.fs, Segment::log_path(storage, base_offset)) else {
+        return Ok(());
+    };
+    // With an end, even a single batch after the corrupt one is valid.
+    let Some(segment) = SegmentBytes::open(fs, &from, base_offset..Offset::MAX - 1, None)? else { return Ok(()) };
+    let (position, mut has_valid) = (cut_at.unwrap_or(0), false);
+    segment.visit_valid_from(position, |_, _, _| {
+        has_valid = true;
+        ControlFlow::Break(())
+    })?;
+    if !has_valid {
+        return Ok(());
+    }
+    let to = directory.join(from.file_name().unwrap_or_default());
+    let keep = || {
+        fs.create_directories(directory).context("create", directory)?;
+        remove_if_there(fs, &to)?;
+        if cut_at.is_some() || fs.hard_link(&from, &to).is_err() {
+            let file = fs.open(&to, OpenMode::Truncate).context("create", &to)?;
+            copy_range(fs, (&from, position..segment.length), (&to, &*file, 0))?;
+            file.sync_data().context("write out", &to)?;
+        }
+        [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).context("sync", path))
+    };
+    match keep() {
+        Ok(()) => tracing::warn!(path = %to.display(), "keeping the valid batches after a corrupt one in quarantine"),
+        // The log would never open otherwise.
+        Err(error) if error.is_transient() => tracing::error!(%error, "cannot keep the batches after a corrupt one"),
+        Err(error) => return Err(error),
+    }
+    Ok(())
 }
 
 /// The segments in ascending order, each with the offsets that it may have.

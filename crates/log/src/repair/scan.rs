@@ -45,9 +45,17 @@ impl<'a> SegmentBytes<'a> {
     /// Calls `visit` with the position, header and bytes of each valid batch.
     pub(crate) fn visit_valid(
         &self,
+        visit: impl FnMut(u64, &BatchHeader, &Bytes) -> ControlFlow<()>,
+    ) -> Result<(), StorageError> {
+        self.visit_valid_from(0, visit)
+    }
+
+    pub(super) fn visit_valid_from(
+        &self,
+        position: u64,
         mut visit: impl FnMut(u64, &BatchHeader, &Bytes) -> ControlFlow<()>,
     ) -> Result<(), StorageError> {
-        let mut scanner = self.scanner(0, BLOCK_BYTES);
+        let mut scanner = self.scanner(position, BLOCK_BYTES);
         let (mut expected, mut is_searching) = (self.offsets.start, false);
         while scanner.position() < self.length {
             let Scanned::Batch(header) = scanner.header()? else {

@@ -4,15 +4,15 @@ use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
 
 use bytes::{Bytes, BytesMut};
-use raftsman_records::{end_transaction_marker, patch_base_offset_and_epoch, split_batches};
-use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, WallTime};
+use raftsman_records::{patch_base_offset_and_epoch, split_batches};
+use raftsman_types::{LeaderEpoch, Offset};
 
-use super::{SegmentBytes, salvage};
+use super::{KnownTransactions, SegmentBytes, salvage};
 use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_there};
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, StorageError};
 use crate::fs::OpenMode;
-use crate::index::AbortedTransaction;
+use crate::log::CORRUPT_SUFFIX;
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
@@ -41,8 +41,7 @@ pub(crate) struct RepairTarget {
     pub(crate) is_before_gap: bool,
     pub(crate) index_interval_bytes: u64,
     pub(crate) epochs: EpochCache,
-    /// The abort markers in the segment, each with the latest epoch of its producer.
-    pub(crate) aborted: Vec<(AbortedTransaction, ProducerEpoch)>,
+    pub(crate) transactions: KnownTransactions,
 }
 
 #[derive(Debug, Clone)]
@@ -128,7 +127,24 @@ impl SegmentRepair {
         }
         (self.parts, self.corrupt) = (parts, corrupt);
         self.drop_settled();
-        Ok(self.target.is_incomplete || self.size() != self.target.size || !self.missing().is_empty())
+        let is_corrupt = self.target.is_incomplete || self.size() != self.target.size || !self.missing().is_empty();
+        self.mark(is_corrupt);
+        Ok(is_corrupt)
+    }
+
+    /// Creates or removes the empty file that makes the next start report the segment again.
+    pub(crate) fn mark(&self, is_corrupt: bool) {
+        let storage = &self.target.storage;
+        let path = storage.directory.join(format!("{:020}{CORRUPT_SUFFIX}", self.base_offset()));
+        let marked = match is_corrupt {
+            true => {
+                storage.fs.open(&path, OpenMode::Create).context("create", &path).and_then(|_| storage.sync_directory())
+            }
+            false => remove_if_there(&*storage.fs, &path),
+        };
+        if let Err(error) = marked {
+            tracing::warn!(%error, "cannot record whether a segment is corrupt");
+        }
     }
 
     /// The offsets that still need a copy, in ascending order.
@@ -220,24 +236,6 @@ impl SegmentRepair {
                     batches.flat_map(|batch| self.placed(batch.bytes(), batch.base_offset(), batch.last_offset()));
                 self.fill(&CopiedRange { offsets: copy.offsets, batches: batches.collect() })?;
             }
-        }
-        Ok(())
-    }
-
-    /// Gives up the missing records, which leaves gaps in the offsets. Abort markers among them are
-    /// written again, because consumers would otherwise drop their producers' later records.
-    ///
-    /// # Errors
-    /// Storage.
-    pub fn skip(&mut self, now: WallTime) -> Result<(), StorageError> {
-        for offsets in self.missing() {
-            let lost = self.target.aborted.iter().filter(|(aborted, _)| offsets.contains(&aborted.last_offset));
-            let markers = lost.flat_map(|(aborted, epoch)| {
-                let marker = end_transaction_marker(aborted.producer_id, *epoch, false, 0, now.0);
-                self.placed(&marker, aborted.last_offset, aborted.last_offset)
-            });
-            let batches = markers.collect();
-            self.fill(&CopiedRange { offsets, batches })?;
         }
         Ok(())
     }

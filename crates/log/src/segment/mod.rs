@@ -64,6 +64,8 @@ pub(crate) struct Segment {
     pub(crate) is_before_gap: bool,
     /// Whether opening the log found corrupt or missing batches, which a repair has to fetch.
     pub(crate) is_incomplete: bool,
+    /// Whether an earlier process has found it to be corrupt.
+    pub(crate) is_marked_corrupt: bool,
     bytes_since_index_entry: u64,
     /// The largest timestamp, or -1 if there is none.
     pub(crate) max_timestamp: i64,
@@ -96,6 +98,7 @@ impl Segment {
             is_without_producers: false,
             is_before_gap: false,
             is_incomplete: false,
+            is_marked_corrupt: false,
             bytes_since_index_entry: 0,
             max_timestamp: NO_TIMESTAMP,
             offset_of_max_timestamp: base_offset,
@@ -438,10 +441,11 @@ impl Segment {
 
     /// When the newest record was written: its timestamp, or the file's if records have none.
     pub(crate) fn newest(&self, storage: &LogStorage) -> Result<i64, StorageError> {
-        if self.max_timestamp != NO_TIMESTAMP {
+        if self.max_timestamp != NO_TIMESTAMP && !self.is_incomplete {
             return Ok(self.max_timestamp);
         }
-        self.modified(storage)
+        // The timestamps after a corrupt batch are unknown.
+        Ok(self.modified(storage)?.max(self.max_timestamp))
     }
 
     /// When its file was last written, ms since 1970.

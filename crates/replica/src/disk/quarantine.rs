@@ -87,7 +87,7 @@ impl Quarantine {
 pub(crate) fn reason(kind: QuarantineKind) -> &'static str {
     match kind {
         QuarantineKind::Corrupt => "the replica was corrupt, and is replaced by a copy from its leader",
-        QuarantineKind::Truncated => "committed records were truncated",
+        QuarantineKind::Truncated => "records were truncated that may have been acknowledged",
         QuarantineKind::Skipped => "corrupt records were skipped",
     }
 }

@@ -161,7 +161,7 @@ impl Partition {
         if core.config.journal_bytes > 0 {
             log.set_journal(Arc::clone(directory.files.journal()), at);
         }
-        for base_offset in log.incomplete_segments().filter(|_| is_named) {
+        for base_offset in log.corrupt_segments().filter(|_| is_named) {
             let cause = format!("{}/{base_offset:020}.log has corrupt or missing batches", log.directory().display());
             tracing::error!("{cause}");
             core.findings.report((at, base_offset), &topic, &cause);

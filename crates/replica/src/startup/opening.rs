@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_log::dir::{LogDirectory, PartitionDirectory};
+use raftsman_log::dir::{LogDirectory, PartitionDirectory, QuarantineKind, Quarantined};
 use raftsman_log::{FlushTicket, Log, LogError, LogOpening, PreviousShutdown};
 use raftsman_types::{Offset, TopicIdPartition, TopicPartition};
 
@@ -145,13 +145,16 @@ impl Opening<'_> {
             high_watermark: self.checkpoints.high_watermarks.get(&found.name).copied().unwrap_or(0),
             now: self.core.wall_time(),
         };
-        let (log, recovery) =
-            opening.open_for_repair(&|work| self.log_progress(self.progress.worked(work, self.core.now())))?;
+        let (topic, kind) = (Arc::clone(&found.name.topic), QuarantineKind::Truncated);
+        let quarantine =
+            self.directory.files.quarantine_path(&Quarantined { at: found.at, topic, since: opening.now, kind });
+        let report = |work| self.log_progress(self.progress.worked(work, self.core.now()));
+        let (log, recovery) = opening.open_for_repair(&report, &quarantine)?;
         if recovery.truncated_bytes > 0 {
             tracing::warn!(
                 partition = %found.name,
                 bytes = recovery.truncated_bytes,
-                "removed the corrupt end of the log; none of it had been flushed"
+                "removed the corrupt end of the log; it was newer than the last checkpoint"
             );
         }
         Ok(log)

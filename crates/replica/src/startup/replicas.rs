@@ -215,7 +215,6 @@ impl OpenedDirectory {
                 None => directory.retired.add(path, core.now()),
             }
         }
-        directory.quarantine.load(&directory.files)?;
         directory.check_space();
         let progress = OpeningProgress::begin(found.len(), began);
         let settings = Arc::new(TopicSettings::without_policy(&core.config));
@@ -223,6 +222,7 @@ impl OpenedDirectory {
             Opening { core, directory: &directory, checkpoints: &checkpoints, memory, progress: &progress, settings };
         self.replicas = opening.open_all(&found, threads, together);
         self.copies = opening.open_copies(copies, threads, together);
+        directory.quarantine.load(&directory.files)?;
         self.recovery_points = checkpoints.recovery_points;
         tracing::info!(
             directory = %directory.path.display(),

@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
-use raftsman_log::{CopiedRange, Log, LogError, LogOpening, PreviousShutdown, SegmentRepair, salvage};
+use raftsman_log::{CopiedRange, Log, LogConfig, LogError, LogOpening, PreviousShutdown, SegmentRepair, salvage};
 use raftsman_records::{BatchBuilder, Compression};
-use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallTime};
 
 use super::rig::{DIRECTORY, NOW, Rig, TOPIC_ID, batch, marker, read_all, small_segments, stored_batch};
 
 const END: Offset = 48;
+const QUARANTINE: &str = "/data/quarantine";
 
 /// A closed log with four segments, and a new leader epoch within the second one.
 fn filled() -> Rig {
@@ -63,7 +64,7 @@ fn opening(rig: &Rig, shutdown: PreviousShutdown, recovery_point: Offset) -> Log
 }
 
 fn open_for_repair(rig: &mut Rig, shutdown: PreviousShutdown, recovery_point: Offset) -> Result<(), LogError> {
-    opening(rig, shutdown, recovery_point).open_for_repair(&|_| ()).map(|(log, _)| rig.log = log)
+    opening(rig, shutdown, recovery_point).open_for_repair(&|_| (), Path::new(QUARANTINE)).map(|(log, _)| rig.log = log)
 }
 
 #[test]
@@ -214,23 +215,73 @@ fn skipping_leaves_a_gap_that_survives_a_restart_and_that_other_logs_adopt() {
 }
 
 #[test]
-fn a_skipped_abort_marker_is_written_again() {
-    let mut rig = Rig::new(small_segments());
-    let mut builder =
-        BatchBuilder::new(Compression::None).producer(ProducerId(7), ProducerEpoch(0), 0).transactional(true);
-    builder.append(NOW.0, None, Some(b"aborted"), &[]);
-    rig.append(builder.build(0, LeaderEpoch::NONE), 0);
-    rig.append(marker(7, 0, false), 0);
-    flip(&rig, 0, rig.content(&name(0)).len() - 1, 1);
-    let mut repair = scanned(&mut rig.log, 0);
-    repair.skip(NOW).unwrap();
-    assert!(rig.log.swap_repaired(&repair, repair.write(NOW).unwrap()).unwrap());
+fn transactions_keep_their_outcome_on_a_new_replica_if_any_marker_is_skipped() {
+    let data = |id, sequence| {
+        let builder = BatchBuilder::new(Compression::None).producer(ProducerId(id), ProducerEpoch(0), sequence);
+        builder.transactional(true).append(NOW.0, None, Some(b"data"), &[]).build(0, LeaderEpoch::NONE)
+    };
+    // Producer 7 commits and then aborts. Meanwhile 5 commits, 6 aborts, and 4 stays open.
+    let ends = [marker(7, 0, true), data(7, 1), marker(7, 0, false), marker(5, 0, true), marker(6, 0, false)];
+    let batches = [[4, 5, 6, 7].map(|id| data(id, 0)).to_vec(), ends.to_vec()].concat();
+    for skipped in [4, 6, 7, 8] {
+        let mut rig = Rig::new(LogConfig::default());
+        batches.iter().for_each(|batch| drop(rig.append(batch.clone(), 0)));
+        flip(&rig, 0, batches[..=skipped].iter().map(|batch| batch.len()).sum::<usize>() - 1, 1);
+        let mut repair = scanned(&mut rig.log, 0);
+        repair.skip(NOW).unwrap();
+        assert!(rig.log.swap_repaired(&repair, repair.write(NOW).unwrap()).unwrap());
 
-    let mut follower = Rig::new(small_segments());
-    read_all(&rig.log)
-        .into_iter()
-        .for_each(|batch| drop(follower.log.append_as_follower(batch.into_bytes(), NOW).unwrap()));
-    assert_eq!(follower.log.aborted_transactions(0, 2).unwrap().len(), 1);
+        let mut follower = Rig::new(LogConfig::default());
+        for batch in read_all(&rig.log) {
+            follower.log.append_as_follower(batch.into_bytes(), NOW).unwrap();
+        }
+        let aborted = follower.log.aborted_transactions(0, 9).unwrap();
+        assert_eq!(Vec::from_iter(aborted.iter().map(|it| it.first_offset)), [5, 2], "offset {skipped}");
+        let open = [4, 5, 6, 7].map(|id| follower.log.transaction_start(ProducerId(id)));
+        assert_eq!(open, [Some(0), None, None, None], "offset {skipped}");
+    }
+}
+
+#[test]
+fn a_finding_survives_a_restart_until_its_repair() {
+    let (source, mut rig) = (filled(), filled());
+    flip(&rig, 12, 100, 1);
+    drop(scanned(&mut rig.log, 12));
+    rig.fs.crash();
+    rig.open_again(false, END);
+    assert_eq!(Vec::from_iter(rig.log.corrupt_segments()), [12]);
+    let repair = scanned(&mut rig.log, 12);
+    repair_from(&mut rig.log, repair, &source.log).unwrap();
+    rig.restart();
+    assert_eq!(rig.log.corrupt_segments().count(), 0);
+}
+
+#[test]
+fn retention_does_not_judge_a_corrupt_segment_by_its_first_batches() {
+    let mut rig = filled();
+    let now = WallTime(NOW.0 + 10_000);
+    rig.fs.set_now(now);
+    rig.file(&name(0)).set_length(200).unwrap();
+    rig.config.retention_ms = 1000;
+    open_for_repair(&mut rig, PreviousShutdown::Clean, END).unwrap();
+    rig.fs.set_modified(&Path::new(DIRECTORY).join(name(0)), now).unwrap();
+    assert_eq!(rig.log.delete_old_segments(END, now).unwrap().segments, 0);
+    assert!(rig.log.delete_old_segments(END, WallTime(now.0 + 2000)).unwrap().segments > 0);
+}
+
+#[test]
+fn recovery_keeps_the_valid_batches_that_it_truncates() {
+    let (source, mut rig) = (filled(), filled());
+    rig.file(&name(36)).set_length(400).unwrap();
+    open_for_repair(&mut rig, PreviousShutdown::Unclean, 3).unwrap();
+    assert!(!rig.fs.exists(Path::new(QUARANTINE)).unwrap(), "an incomplete write is not kept");
+    flip(&rig, 12, 100, 1);
+    open_for_repair(&mut rig, PreviousShutdown::Unclean, 3).unwrap();
+    assert_eq!(rig.log.log_end_offset(), 12);
+    for range in [15..24, 24..36, 36..45] {
+        let kept = salvage(&rig.fs, Path::new(QUARANTINE), range.clone(), 1 << 20).unwrap();
+        assert_eq!(kept, source.log.read_range(range, 1 << 20).unwrap());
+    }
 }
 
 #[test]

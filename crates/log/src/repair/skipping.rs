@@ -1,0 +1,137 @@
+//! Gives up missing records, and keeps the outcome of the transactions that ended among them.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use raftsman_records::{BatchHeader, ControlRecordType, RecordBatch, end_transaction_marker};
+use raftsman_types::{Offset, ProducerEpoch, ProducerId, WallTime};
+
+use super::segment_repair::Content;
+use super::{CopiedRange, SegmentRepair};
+use crate::error::{IoContext, StorageError};
+use crate::fs::OpenMode;
+use crate::index::AbortedTransaction;
+use crate::producer::ActiveProducer;
+use crate::scanner::{BatchScanner, Scanned};
+
+const BLOCK_BYTES: usize = 256 * 1024;
+
+/// What a log knows about the transactions in one segment, without its batches.
+#[derive(Debug, Default)]
+pub(crate) struct KnownTransactions {
+    /// The producers at the start of the segment.
+    pub(crate) at_start: Vec<ActiveProducer>,
+    /// The producers at the end of the log.
+    pub(crate) at_end: Vec<ActiveProducer>,
+    /// The aborted transactions that overlap with the segment.
+    pub(crate) aborted: Vec<AbortedTransaction>,
+    /// Whether an index of aborted transactions is corrupt, so that no commit is certain.
+    pub(crate) is_incomplete: bool,
+}
+
+/// A transaction that was open at the start of a gap, and is known to be committed.
+struct Commit {
+    gap_start: Offset,
+    producer_id: ProducerId,
+    epoch: ProducerEpoch,
+}
+
+impl SegmentRepair {
+    /// Gives up the missing records, which leaves gaps in the offsets. Transaction markers among them
+    /// are written again. Otherwise a replay of the log would leave their transactions open, or give
+    /// them the outcome of their producers' next ones.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn skip(&mut self, now: WallTime) -> Result<(), StorageError> {
+        let commits = self.commits_before_gaps()?;
+        for offsets in self.missing() {
+            let known = &self.target.transactions;
+            let mut markers = BTreeMap::new();
+            for aborted in known.aborted.iter().filter(|aborted| offsets.contains(&aborted.last_offset)) {
+                let producer = known.at_end.iter().find(|producer| producer.id == aborted.producer_id);
+                let epoch = producer.map_or(ProducerEpoch(0), |producer| producer.epoch);
+                markers.insert(aborted.last_offset, (aborted.producer_id, epoch, false));
+            }
+            let free = offsets.clone().filter(|offset| !markers.contains_key(offset));
+            let here = commits.iter().filter(|commit| commit.gap_start == offsets.start);
+            let placed: Vec<_> =
+                here.zip(free).map(|(it, offset)| (offset, (it.producer_id, it.epoch, true))).collect();
+            markers.extend(placed);
+            let batches = markers.into_iter().flat_map(|(offset, (producer_id, epoch, commits))| {
+                self.placed(&end_transaction_marker(producer_id, epoch, commits, 0, now.0), offset, offset)
+            });
+            let batches = batches.collect();
+            self.fill(&CopiedRange { offsets, batches })?;
+        }
+        Ok(())
+    }
+
+    /// The committed transactions whose markers may be in a gap.
+    fn commits_before_gaps(&self) -> Result<Vec<Commit>, StorageError> {
+        let known = &self.target.transactions;
+        if known.is_incomplete {
+            return Ok(Vec::new());
+        }
+        let aborts_of = |id| known.aborted.iter().filter(move |aborted| aborted.producer_id == id);
+        let open_at_start = known.at_start.iter().filter(|producer| producer.transaction_start >= 0);
+        let mut open: BTreeMap<_, _> = open_at_start.map(|producer| (producer.id, producer.epoch)).collect();
+        let mut commits = Vec::<Commit>::new();
+        for part in &self.parts {
+            if matches!(part.content, Content::Missing) {
+                let gap_start = part.offsets.start.max(self.target.log_start_offset);
+                let still_open = known.at_end.iter().filter(|it| (0..gap_start).contains(&it.transaction_start));
+                open.retain(|id, epoch| {
+                    if let Some(aborted) =
+                        aborts_of(*id).find(|it| (it.first_offset + 1..=it.last_offset).contains(&gap_start))
+                    {
+                        return aborted.last_offset >= part.offsets.end;
+                    }
+                    let is_open = still_open.clone().any(|producer| producer.id == *id);
+                    commits.extend((!is_open).then_some(Commit { gap_start, producer_id: *id, epoch: *epoch }));
+                    is_open
+                });
+            }
+            self.visit_transactional(&part.content, |header, is_commit| {
+                let id = header.producer_id;
+                if !header.is_control() {
+                    open.insert(id, header.producer_epoch);
+                    return;
+                }
+                open.remove(&id);
+                // If the producer's next marker commits, it also ends the earlier records correctly.
+                let is_next = |after| !aborts_of(id).any(|it| (after..header.base_offset).contains(&it.last_offset));
+                commits.retain(|commit| !(is_commit && commit.producer_id == id && is_next(commit.gap_start)));
+            })?;
+        }
+        Ok(commits)
+    }
+
+    /// Calls `visit` with each batch of a transaction, and whether it is a commit marker.
+    fn visit_transactional(
+        &self,
+        content: &Content,
+        mut visit: impl FnMut(&BatchHeader, bool),
+    ) -> Result<(), StorageError> {
+        let (path, &Range { start, end }) = match content {
+            Content::Intact(bytes) => (self.path(""), bytes),
+            Content::Fetched(bytes) => (self.spool_path(), bytes),
+            Content::Missing => return Ok(()),
+        };
+        let file = self.target.storage.fs.open(&path, OpenMode::Read).context("open", &path)?;
+        let mut scanner = BatchScanner::new(&*file, &path, start, end, BLOCK_BYTES);
+        while let Scanned::Batch(header) = scanner.header()? {
+            if header.is_control() {
+                let control = RecordBatch::parse(scanner.batch(&header)?).and_then(|batch| batch.control_record());
+                visit(
+                    &header,
+                    matches!(control, Ok(Some(control)) if control.control_type == ControlRecordType::Commit),
+                );
+            } else if header.is_transactional() {
+                visit(&header, false);
+            }
+            scanner.skip(&header);
+        }
+        Ok(())
+    }
+}
