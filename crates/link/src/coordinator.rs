@@ -11,9 +11,9 @@ use tokio::time::Instant;
 
 use crate::rewind::lower_offsets;
 use crate::round::{Round, pause};
-use crate::rules::account::{SourceUse, source_use};
+use crate::rules::account::{SourceUse, known_growth, source_use};
 use crate::rules::progress::local_step;
-use crate::rules::topics::tombstone_retention_ms;
+use crate::rules::topics::{Selection, tombstone_retention_ms};
 use crate::rules::{note, reports_of};
 use crate::running::{RunningLink, SyncStatus};
 use crate::synchronizer::{Synced, Synchronizer};
@@ -50,6 +50,7 @@ pub(crate) async fn synchronize(running: Arc<RunningLink>) {
         let (started, image, mut is_busy) = (Instant::now(), running.host.image(), false);
         if let Some(round) = Round::begin(&running, &image) {
             let used = source_use(&image, round.link);
+            running.sync.lock().get_or_insert_with(|| first_status(&round));
             state.offsets.observe(&image, round.link);
             if used == SourceUse::None {
                 state.disconnect();
@@ -67,7 +68,14 @@ pub(crate) async fn synchronize(running: Arc<RunningLink>) {
     }
 }
 
-/// An operator has paused the link or failed it over. What it had left out stays visible.
+/// The problems in the metadata count even if the source never responds.
+fn first_status(round: &Round<'_>) -> SyncStatus {
+    // Every round reports an invalid pattern.
+    let notes = Selection::of(&round.link.settings).map(|it| known_growth(&round.running.name, round.link, &it));
+    SyncStatus { notes: notes.unwrap_or_default(), ..SyncStatus::default() }
+}
+
+/// An operator has failed the link over, which accepts its problems. What it had left out stays visible.
 fn record_idle(status: &mut SyncStatus) {
     let mut notes = std::mem::take(&mut status.notes);
     notes.retain(|note| !is_about_promotion(&note.kind));

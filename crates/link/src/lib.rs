@@ -12,6 +12,7 @@
 
 mod coordinator;
 mod fetcher;
+mod late_commits;
 mod leader;
 mod offsets;
 mod rewind;

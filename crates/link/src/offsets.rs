@@ -9,13 +9,14 @@ use std::time::Duration;
 use raftsman_metadata::{Link, LinkState, MetadataImage, NoteKind};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::commit_link_offsets::{
-    CommitLinkOffsetsRequest, KeptOffset, LinkedGroup, LinkedOffset,
+    CommitLinkOffsetsRequest, CommitLinkOffsetsResponse, KeptOffset, LinkedGroup, LinkedOffset, RewoundTopic,
 };
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use raftsman_types::{BrokerId, ErrorCode, Offset, TopicId, Uuid};
 use tokio::time::Instant;
 
 use crate::round::Round;
+use crate::rules::groups::{Evidence, Standing};
 use crate::rules::{note, reports_of};
 use crate::source::{SourceGroup, SourceOffset};
 
@@ -23,7 +24,7 @@ use crate::source::{SourceGroup, SourceOffset};
 const REFRESH_INTERVAL: Duration = Duration::from_secs(600);
 /// A group that the source no longer lists is remembered for this long, because it may be created again.
 const LOST_GROUP_RETENTION: Duration = Duration::from_secs(24 * 3600);
-const GROUPS_PER_REQUEST: usize = 100;
+pub(crate) const GROUPS_PER_REQUEST: usize = 100;
 
 type PartitionKey = (Uuid, i32);
 
@@ -32,7 +33,8 @@ pub(crate) struct OffsetCopier {
     /// Every group of the last round, and those that were lost recently.
     groups: BTreeMap<Str, GroupCopy>,
     /// Topics that have started to follow again. Their local offsets may refer to records that were set aside.
-    restarted: BTreeSet<TopicId>,
+    /// The value says whether the topic was promoted.
+    restarted: BTreeMap<TopicId, bool>,
     /// Whether the link has promoted a topic, so that applications are expected to run in this cluster.
     is_migrating: bool,
 }
@@ -45,13 +47,18 @@ struct GroupCopy {
     committed: BTreeMap<PartitionKey, Offset>,
     /// When all offsets were last committed, and the newest mirror epoch among them. A promotion commits them again.
     refreshed: Option<(Instant, i64)>,
-    /// Whether the group has committed in the source while it was further here, so that it has not simply moved.
-    runs_in_both: bool,
+    standings: BTreeMap<PartitionKey, Standing>,
     lost_at: Option<Instant>,
 }
 
-/// A group on its way to the group coordinator, with the source's offsets before they were capped.
-type Outgoing = (LinkedGroup, BTreeMap<PartitionKey, Offset>);
+/// A group on its way to the group coordinator.
+struct Outgoing {
+    group: LinkedGroup,
+    /// The source's offsets before they were capped.
+    source: BTreeMap<PartitionKey, (Offset, Evidence)>,
+    /// How many records a share group has acknowledged in the source after these offsets.
+    acknowledged: i64,
+}
 
 /// The groups' part of the account. Groups that do not follow have notes.
 #[derive(Default)]
@@ -64,14 +71,47 @@ pub(crate) struct CopiedGroups {
     pub topics_with_groups_ahead: BTreeSet<TopicId>,
 }
 
+impl CopiedGroups {
+    /// Records that the group coordinator has not decided about a group.
+    pub fn fail(&mut self, id: &str, code: Result<ErrorCode, String>, notes: &mut Vec<LinkNote>) {
+        self.is_complete = false;
+        let why = match code {
+            // The round has raced with a failover or another change of state, and the next one decides.
+            Ok(ErrorCode::FencedLeaderEpoch) => {
+                let waiting = note(NoteKind::Waiting, "", "A topic's new state has not reached all brokers yet.");
+                if !notes.contains(&waiting) {
+                    notes.push(waiting);
+                }
+                return;
+            }
+            Ok(ErrorCode::GroupSubscribedToTopic) => {
+                "the group has members in this cluster, and is behind the source. Stop these members".to_owned()
+            }
+            Ok(code) => format!("this cluster's group coordinator responded with {code}"),
+            Err(error) => error,
+        };
+        notes.push(note(NoteKind::Group, id, &format!("The offsets are not copied: {why}.")));
+    }
+}
+
+pub(crate) fn group_error(
+    response: &Result<CommitLinkOffsetsResponse, String>,
+    index: usize,
+) -> Result<ErrorCode, String> {
+    let code = response.as_ref().map_err(String::clone)?.group_errors.get(index);
+    Ok(code.map_or(ErrorCode::UnknownServerError, |code| ErrorCode::from_code(*code)))
+}
+
 impl OffsetCopier {
     /// Called before every round, also before those that do not reach the source.
     pub fn observe(&mut self, image: &MetadataImage, link: &Link) {
-        self.restarted.retain(|id| image.mirrors.contains_key(id));
+        self.restarted.retain(|id, _| image.mirrors.contains_key(id));
         self.is_migrating = image.deleted_mirrors_of(link.id).next().is_some();
         for (id, mirror) in image.mirrors.iter().filter(|(_, it)| it.link_id == link.id) {
             self.is_migrating |= mirror.state == LinkState::Promoted;
-            self.restarted.extend((!mirror.state.follows() && mirror.state != LinkState::Paused).then_some(*id));
+            if !mirror.state.follows() && mirror.state != LinkState::Paused {
+                *self.restarted.entry(*id).or_default() |= mirror.state == LinkState::Promoted;
+            }
         }
     }
 
@@ -85,13 +125,16 @@ impl OffsetCopier {
         let (host, mut earlier) = (&round.running.host, std::mem::take(&mut self.groups));
         let mut copied = CopiedGroups { is_complete: true, ..CopiedGroups::default() };
         let mut by_coordinator = BTreeMap::<BrokerId, Vec<Outgoing>>::new();
-        for SourceGroup { id, is_share, has_members, offsets, .. } in groups {
+        let restarted = self.verified_restarts(round, status);
+        // During a migration, an offset that only this cluster has may belong to a group that has moved.
+        let rewound = if self.is_migrating { &[][..] } else { &restarted[..] };
+        for SourceGroup { id, is_share, has_members, offsets, redelivered } in groups {
             let last = self.groups.remove(&id).or_else(|| earlier.remove(&id)).unwrap_or_default();
             let group = LinkedGroup { group_id: id.clone(), is_share, ..Default::default() };
-            match offsets.and_then(|offsets| self.translate(round.image, status, &last, group, offsets)) {
-                Ok((group, _)) if group.offsets.is_empty() => {}
+            match offsets.and_then(|offsets| self.translate(round.image, status, &last, group, offsets, redelivered)) {
+                Ok(outgoing) if outgoing.source.is_empty() && rewound.is_empty() => {}
                 Ok(outgoing) => {
-                    if has_members {
+                    if has_members && !outgoing.source.is_empty() {
                         notes.push(note(NoteKind::ActiveGroup, &id, "The group has members in the source cluster. Offsets that they commit after a promotion are not copied."));
                     }
                     // Any broker creates the offsets topic.
@@ -107,7 +150,7 @@ impl OffsetCopier {
         }
         for (broker, groups) in by_coordinator {
             for groups in groups.chunks(GROUPS_PER_REQUEST) {
-                self.commit(round, broker, groups, &mut copied, notes).await;
+                self.commit(round, broker, groups, rewound, &mut copied, notes).await;
             }
         }
         for (id, mut lost) in earlier {
@@ -116,12 +159,20 @@ impl OffsetCopier {
                 self.groups.insert(id, lost);
             }
         }
-        for (topic, _) in round.mirrors.iter().filter(|_| copied.is_complete) {
-            if reports_of(status, &topic.name).is_some_and(|reports| reports.iter().all(|it| it.is_verified)) {
-                self.restarted.remove(&topic.id);
-            }
+        for topic in restarted.iter().filter(|_| copied.is_complete) {
+            self.restarted.remove(&TopicId(topic.topic_id));
         }
         copied
+    }
+
+    /// The restarted topics whose partitions are all known to match the source.
+    fn verified_restarts(&self, round: &Round<'_>, status: &DescribedLink) -> Vec<RewoundTopic> {
+        let verified = round.mirrors.iter().filter(|(topic, mirror)| {
+            mirror.state.follows()
+                && self.restarted.contains_key(&topic.id)
+                && reports_of(status, &topic.name).is_some_and(|reports| reports.iter().all(|it| it.is_verified))
+        });
+        verified.map(|(topic, mirror)| RewoundTopic { topic_id: topic.id.0, mirror_epoch: mirror.epoch }).collect()
     }
 
     /// Keeps the offsets of partitions that are known to match the source, and caps them at the copy's high watermark.
@@ -132,13 +183,16 @@ impl OffsetCopier {
         last: &GroupCopy,
         mut group: LinkedGroup,
         offsets: Vec<SourceOffset>,
+        acknowledged: i64,
     ) -> Result<Outgoing, String> {
+        let has_group_moved = last.standings.values().any(|it| *it == Standing::Moved);
         let mut source = BTreeMap::new();
         for SourceOffset { topic, partition, offset, metadata } in offsets {
             let report = reports_of(status, &topic)
                 .and_then(|reports| reports.get(partition as usize))
                 .filter(|it| it.is_verified);
             let mirror = image.topic_ids.get(&*topic).and_then(|id| Some((*id, image.read_only_mirror(*id)?)));
+            let mirror = mirror.filter(|(_, mirror)| mirror.state.follows());
             let (Some(report), Some((topic_id, mirror))) = (report, mirror) else { continue };
             let Some(offset) = offset else {
                 if mirror.state.is_promoting() {
@@ -147,13 +201,19 @@ impl OffsetCopier {
                 continue;
             };
             let key = (topic_id.0, partition);
-            // A group that still commits in the source of a standby has not moved.
-            let runs_in_source = !self.is_migrating && last.source.get(&key).is_some_and(|before| *before != offset);
-            let replaces_up_to = match runs_in_source || self.restarted.contains(&topic_id) {
+            let evidence = Evidence {
+                before: last.standings.get(&key).copied(),
+                is_migrating: self.is_migrating,
+                is_restarted: self.restarted.contains_key(&topic_id),
+                was_promoted: self.restarted.get(&topic_id) == Some(&true),
+                has_group_moved,
+                has_source_changed: last.source.get(&key).is_some_and(|before| *before != offset),
+            };
+            let replaces_up_to = match evidence.is_replaced() {
                 true => Offset::MAX,
                 false => last.committed.get(&key).copied().unwrap_or(-1),
             };
-            source.insert(key, offset);
+            source.insert(key, (offset, evidence));
             group.offsets.push(LinkedOffset {
                 topic_id: topic_id.0,
                 mirror_epoch: mirror.epoch,
@@ -165,72 +225,79 @@ impl OffsetCopier {
         }
         group.skips_unchanged =
             last.refreshed.is_some_and(|(at, epoch)| at.elapsed() < REFRESH_INTERVAL && epoch == newest_epoch(&group));
-        Ok((group, source))
+        Ok(Outgoing { group, source, acknowledged })
     }
 
+    /// The groups lose the offsets for `rewound` topics that they do not have in the source.
     async fn commit(
         &mut self,
         round: &Round<'_>,
         broker: BrokerId,
         groups: &[Outgoing],
+        rewound: &[RewoundTopic],
         copied: &mut CopiedGroups,
         notes: &mut Vec<LinkNote>,
     ) {
         let host = &round.running.host;
-        let sent = groups.iter().map(|(group, _)| group.clone()).collect();
-        let response = host
-            .cluster
-            .commit(broker, CommitLinkOffsetsRequest { sender: host.node_id.0, groups: sent, ..Default::default() })
-            .await;
-        for (index, (group, source)) in groups.iter().enumerate() {
-            let code = response.as_ref().map(|it| {
-                it.group_errors.get(index).map_or(ErrorCode::UnknownServerError, |code| ErrorCode::from_code(*code))
-            });
-            let (id, copy) = (&group.group_id, self.groups.entry(group.group_id.clone()).or_default());
-            let why = match code {
+        let sent = groups.iter().map(|it| it.group.clone()).collect();
+        let request = CommitLinkOffsetsRequest { sender: host.node_id.0, groups: sent, rewound: rewound.to_vec() };
+        let response = host.cluster.commit(broker, request).await;
+        for (index, outgoing) in groups.iter().enumerate() {
+            let id = &outgoing.group.group_id;
+            let copy = self.groups.entry(id.clone()).or_default();
+            let kept: Vec<_> = response.iter().flat_map(|it| &it.kept).filter(|it| it.group_id == *id).collect();
+            match group_error(&response, index) {
+                Ok(ErrorCode::None) if outgoing.source.is_empty() => {}
                 Ok(ErrorCode::None) => {
-                    let kept: Vec<_> =
-                        response.iter().flat_map(|it| &it.kept).filter(|it| it.group_id == *id).collect();
-                    copy.record(group, source, &kept);
-                    self.account(round, group, &kept, copied, notes);
-                    continue;
+                    let ahead = if outgoing.has_acknowledged(&kept) { &[][..] } else { &kept[..] };
+                    copy.record_stored(&outgoing.group, &kept);
+                    copy.record_standings(outgoing, ahead, true);
+                    copy.account(round, id, ahead, copied, notes);
                 }
                 Ok(ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup) => {
-                    copy.source.extend(source);
-                    let message = "The offsets are not copied: the group has members in this cluster.";
-                    notes.push(note(NoteKind::MovedGroup, id, message));
-                    continue;
+                    copy.record_standings(outgoing, &kept, false);
+                    if kept.is_empty() {
+                        let message = "The offsets are not copied: the group has members in this cluster.";
+                        notes.push(note(NoteKind::MovedGroup, id, message));
+                    } else {
+                        copy.account(round, id, &kept, copied, notes);
+                    }
                 }
-                Ok(ErrorCode::GroupSubscribedToTopic) => {
-                    "the group has members in this cluster, and is behind the source. Stop these members".to_owned()
-                }
-                Ok(code) => format!("this cluster's group coordinator responded with {code}"),
-                Err(error) => error.clone(),
-            };
-            copied.is_complete = false;
-            notes.push(note(NoteKind::Group, id, &format!("The offsets are not copied: {why}.")));
+                code => copied.fail(id, code, notes),
+            }
         }
     }
+}
 
-    /// Without a sign that the group has moved, an offset that is ahead may be left over from a drill.
+impl Outgoing {
+    /// Whether a share group has acknowledged enough records in the source to explain the offsets
+    /// here. The start offset that Kafka stores trails the acknowledgements.
+    fn has_acknowledged(&self, kept: &[&KeptOffset]) -> bool {
+        let lead = |it: &&KeptOffset| Some((it.offset - self.source.get(&(it.topic_id, it.partition))?.0).max(0));
+        self.group.is_share && kept.iter().map(lead).sum::<Option<i64>>().is_some_and(|it| it <= self.acknowledged)
+    }
+}
+
+impl GroupCopy {
     fn account(
         &self,
         round: &Round<'_>,
-        group: &LinkedGroup,
-        kept: &[&KeptOffset],
+        id: &Str,
+        ahead: &[&KeptOffset],
         copied: &mut CopiedGroups,
         notes: &mut Vec<LinkNote>,
     ) {
-        let id = &group.group_id;
-        let Some(first) = kept.first() else { return copied.following.push(id.clone()) };
-        let has_moved = self.is_migrating && !self.groups.get(id).is_some_and(|it| it.runs_in_both);
-        // The start offset that Kafka stores for a share group trails its acknowledgements.
-        if has_moved || first.has_members || group.is_share {
+        if ahead.is_empty() {
+            return copied.following.push(id.clone());
+        }
+        let standing = |it: &KeptOffset| self.standings.get(&(it.topic_id, it.partition));
+        let Some(first) = ahead.iter().find(|it| standing(it).is_none_or(|known| known.is_problem(it.has_members)))
+        else {
             let message = "The group is further here than in the source cluster, and keeps its offsets.";
             return notes.push(note(NoteKind::MovedGroup, id, message));
-        }
-        copied.topics_with_groups_ahead.extend(kept.iter().map(|it| TopicId(it.topic_id)));
-        let source = self.groups.get(id).and_then(|it| it.source.get(&(first.topic_id, first.partition)));
+        };
+        copied.topics_with_groups_ahead.extend(ahead.iter().map(|it| TopicId(it.topic_id)));
+        let source = self.source.get(&(first.topic_id, first.partition));
         let message = format!(
             "The group has committed offset {} here, but only {} in the source cluster, so it would skip records after \
              a switch. If the group has moved here, run `raftsman link exclude {} --group {id}`. Otherwise delete \
@@ -241,16 +308,24 @@ impl OffsetCopier {
         );
         notes.push(note(NoteKind::GroupAhead, id, &message));
     }
-}
 
-impl GroupCopy {
-    fn record(&mut self, group: &LinkedGroup, source: &BTreeMap<PartitionKey, Offset>, kept: &[&KeptOffset]) {
+    /// Unless the group `is_stored`, its members here have prevented all changes.
+    fn record_standings(&mut self, outgoing: &Outgoing, ahead: &[&KeptOffset], is_stored: bool) {
+        let ahead = BTreeSet::from_iter(ahead.iter().map(|it| (it.topic_id, it.partition)));
+        for (key, (offset, evidence)) in &outgoing.source {
+            self.source.insert(*key, *offset);
+            if ahead.contains(key) || (!is_stored && evidence.is_restarted && evidence.is_replaced()) {
+                self.standings.insert(*key, evidence.standing());
+            } else if is_stored {
+                self.standings.insert(*key, Standing::Following);
+            }
+        }
+    }
+
+    fn record_stored(&mut self, group: &LinkedGroup, kept: &[&KeptOffset]) {
         let kept = BTreeSet::from_iter(kept.iter().map(|it| (it.topic_id, it.partition)));
         let sent = group.offsets.iter().map(|it| ((it.topic_id, it.partition), it.offset));
         self.committed.extend(sent.filter(|(key, _)| !kept.contains(key)));
-        let has_changed = |key| self.source.get(key).is_some_and(|before| Some(before) != source.get(key));
-        self.runs_in_both = !kept.is_empty() && (self.runs_in_both || kept.iter().any(has_changed));
-        self.source.extend(source);
         if !group.skips_unchanged {
             self.refreshed = Some((Instant::now(), newest_epoch(group)));
         }

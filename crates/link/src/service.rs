@@ -6,12 +6,12 @@ use raftsman_client::OffsetAt;
 use raftsman_client::link_status::is_checked_within;
 use raftsman_metadata::{LinkAction, LinkSettings, MetadataImage, NoteKind, features};
 use raftsman_net::runtime::{BoxFuture, boxed};
-use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkSync};
+use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkSync, SourceTopic};
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink, LinkNote};
 use tokio::task::JoinSet;
 
 use crate::rules::note;
-use crate::rules::positions::may_start_late;
+use crate::rules::positions::{first_unexpired, may_start_late};
 use crate::running::{LinkHost, RunningLink};
 use crate::source::{Source, is_used};
 use crate::status::{add_reports, describe_link, describe_topic};
@@ -186,6 +186,13 @@ impl LinkService {
         let source = Source::connect(&self.host, &request.name, &settings).await?;
         let mut survey = source.survey(&[], &mut notes).await?;
         source.add_promotions(&image, &mut survey, &mut notes).await?;
+        if features::has_link_accounts(&image) {
+            let is_original =
+                |it: &SourceTopic| image.topic_ids.get(&*it.name).is_some_and(|id| id.0 == it.promoted_from);
+            let mut returning: Vec<_> = survey.topics.values_mut().filter(|it| is_original(it)).collect();
+            let now = self.host.replicas.wall_time();
+            source.add_logs(&mut returning, &|topic| first_unexpired(topic, now)).await?;
+        }
         if let start_at @ (-1 | 1..) = request.start_at_ms {
             features::check_link_option(&image, "a start position")?;
             let new = survey.topics.values_mut().filter(|it| !image.topic_ids.contains_key(&*it.name));

@@ -121,7 +121,7 @@ fn describe_copy(
         return None;
     };
     led.copy.describe(link.now().monotonic, log.as_ref(), status);
-    led.copy.failure()
+    led.copy.failure().or_else(|| led.copy.adoption_failure(&log?))
 }
 
 /// Completes the descriptions with the reports of the other brokers.

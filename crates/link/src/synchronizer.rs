@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_metadata::{CopyFailure, LinkState, Mirror, NoteKind};
+use raftsman_metadata::{CopyFailure, LinkState, Mirror, NoteKind, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{LinkSync, MirrorUpdate, UpdatedFailure};
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use raftsman_types::TopicId;
 
+use crate::late_commits::{LateCommits, promoted_offsets};
 use crate::offsets::{CopiedGroups, OffsetCopier};
 use crate::round::Round;
 use crate::rules::account::{Account, Survey, excuse_own_topics, may_be_own_topic};
@@ -30,6 +31,7 @@ pub(crate) struct Synchronizer {
     /// Dropped after an error, so that the next round reads renewed certificates.
     source: Option<Source>,
     pub offsets: OffsetCopier,
+    late_commits: LateCommits,
     /// The topic IDs of the previous survey. One source broker with old metadata must not fail a topic.
     topic_ids: BTreeMap<Str, Option<TopicId>>,
 }
@@ -48,7 +50,7 @@ impl Synchronizer {
         let account = Account::of(round.image, &round.running.name, round.link, &source.selection);
         let survey = source.survey(&account.names(), &mut notes).await?;
         let mut sync = self.changes(round, &account, &survey, &status, &mut notes);
-        if round.link.state.copies() {
+        if round.link.state.copies() || round.has(LinkState::is_promoting) {
             source.add_access(&round.link.settings, &mut sync, &mut notes).await?;
         }
         notes.extend(round.send(sync).await?);
@@ -57,6 +59,10 @@ impl Synchronizer {
         account.complete(&latest, &survey, &ends, &mut notes);
         if notes.iter().any(may_be_own_topic) {
             excuse_own_topics(&latest, &source.links().await?, &mut notes);
+        }
+        if features::has_link_accounts(&latest) {
+            let grown_topics = account.new_growth(&survey, &ends, &notes);
+            round.send(LinkSync { grown_topics, ..LinkSync::default() }).await?;
         }
 
         // The offsets of a recreated topic do not belong to the copy.
@@ -93,14 +99,17 @@ impl Synchronizer {
         status: &DescribedLink,
         notes: &mut Vec<LinkNote>,
     ) -> Result<CopiedGroups, String> {
-        if !round.mirrors.iter().any(|(_, mirror)| mirror.state.follows()) {
+        let has_offsets = |state: LinkState| state.follows() || state == LinkState::Promoted;
+        if !round.image.mirrors.values().any(|it| it.link_id == round.link.id && has_offsets(it.state)) {
             return Ok(CopiedGroups { is_complete: true, ..CopiedGroups::default() });
         }
         let groups = source.groups(round.has(|state| state == LinkState::Sealing), notes).await?;
         if survey.has_offline_groups {
             notes.push(note(NoteKind::Unreachable, "__consumer_offsets", "A source partition has no leader."));
         }
+        let promoted = promoted_offsets(round, status, &groups);
         let mut copied = self.offsets.copy(round, status, groups, notes).await;
+        self.late_commits.check(round, promoted, &mut copied, notes).await;
         copied.is_complete &= notes.iter().all(|it| it.kind != NoteKind::Unreachable.name());
         Ok(copied)
     }

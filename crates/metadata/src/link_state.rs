@@ -81,6 +81,7 @@ numbered! {
         Deleted = 16 "deleted",
         Unchecked = 17 "unchecked",
         Blocked = 18 "blocked",
+        FailedOver = 19 "failed-over",
         Replicas = 20 "replicas",
         Credentials = 21 "credentials",
         Rewind = 22 "rewind",

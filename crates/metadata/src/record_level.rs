@@ -6,7 +6,7 @@
 //! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, `TakeOver`, ACLs, SCRAM credentials, delegation tokens |
 //! | 2 | remote logs, deleted topics |
 //! | 3 | cluster links, mirror topics |
-//! | 4 | demotions, exclusions, promotion IDs, start positions, rewinds and deleted topics of links; generations of log directories |
+//! | 4 | demotions, exclusions, promotion IDs, start positions, rewinds, and deleted and grown topics of links; generations of log directories |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
@@ -118,12 +118,12 @@ fn partition_level(state: &PartitionImage) -> i16 {
 
 #[rustfmt::skip]
 fn link_level(link: &Link) -> i16 {
-    let Link { id: _, epoch: _, state: _, source_cluster_id: _, owner: _, owner_address: _, settings } = link;
+    let Link { id: _, epoch: _, state: _, source_cluster_id: _, owner: _, owner_address: _, settings, grown_topics } = link;
     let LinkSettings {
         bootstrap_servers: _, properties: _, topic_pattern: _, group_pattern: _, skips_schemas: _, copies_acls: _,
         copies_quotas: _, bytes_per_second: _, excluded_topics, excluded_groups,
     } = settings;
-    if !excluded_topics.is_empty() || !excluded_groups.is_empty() {
+    if !excluded_topics.is_empty() || !excluded_groups.is_empty() || !grown_topics.is_empty() {
         return 4;
     }
     3

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use raftsman_client::link_status::{DescribedLink, is_writable, messages, note_text, problem_notes};
 use raftsman_client::{Client, OffsetAt};
-use raftsman_metadata::LinkAction;
+use raftsman_metadata::{LinkAction, NoteKind};
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{count, say};
@@ -22,6 +22,16 @@ pub async fn run(client: &Client, arguments: &Transition, force: bool) -> Result
     let topics: Vec<String> = following.map(|topic| topic.name.to_string()).collect();
     let skipped = response.notes.iter().filter(|note| note.kind == "name-taken");
     let skipped = Vec::from_iter(skipped.map(|note| note_text(&note.subject, &note.message)));
+    if topics.is_empty() && response.is_changed {
+        print_changes(&response);
+        if target.dry_run {
+            say!("The link would follow its source again. {DRY_RUN}");
+            return Ok(());
+        }
+        check_drill_has_ended(client, &target.name).await?;
+        say!("Link {} follows its source again.", target.name);
+        return Ok(());
+    }
     if topics.is_empty() && skipped.is_empty() {
         return Err(Failure::Said(format!("link {} has no topic to rewind", target.name)));
     }
@@ -44,8 +54,21 @@ pub async fn run(client: &Client, arguments: &Transition, force: bool) -> Result
     if !named.is_empty() && !skipped.is_empty() {
         return Err(Failure::Said(format!("not every topic was rewound\n  {}", skipped.join("\n  "))));
     }
+    if named.is_empty() && !skipped.is_empty() {
+        check_drill_has_ended(client, &target.name).await?;
+    }
     say!("Link {} follows its source again with {}.", link.name, count(link.topics.len(), "topic"));
     Ok(())
+}
+
+/// Fails if a topic that was failed over does not follow again.
+async fn check_drill_has_ended(client: &Client, name: &str) -> Result<(), Failure> {
+    let mut link = find_checked(client, name, &[]).await?;
+    link.notes.retain(|note| note.kind == NoteKind::FailedOver.name());
+    match &problem_notes(&link)[..] {
+        [] => Ok(()),
+        left => Err(Failure::Said(format!("not every topic was rewound\n  {}", left.join("\n  ")))),
+    }
 }
 
 /// Waits until the leaders have compared their logs with the source, and the group offsets are copied.

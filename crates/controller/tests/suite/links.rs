@@ -9,8 +9,8 @@ use raftsman_metadata::{
     MetadataRecord, Mirror, Operation, Resource, features,
 };
 use raftsman_protocol::messages::alter_link::{
-    AlterLinkRequest, AlterLinkResponse, LinkProperty, LinkSync, MirrorUpdate, SourceAcl, SourceConfig, SourceLog,
-    SourceTopic, UpdatedEnd, UpdatedFailure,
+    AlterLinkRequest, AlterLinkResponse, GrownTopic, LinkProperty, LinkSync, MirrorUpdate, SourceAcl, SourceConfig,
+    SourceLog, SourceTopic, UpdatedEnd, UpdatedFailure,
 };
 use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
@@ -343,6 +343,29 @@ fn a_promoted_topic_stays_deleted_while_its_link_exists() {
     world.run(&world.forwarded(1, KafkaRequest::DeleteTopics(delete)));
     send(world, request("delete", &[]));
     assert!(world.image.deleted_mirrors.is_empty());
+}
+
+#[test]
+fn a_rewind_ends_a_drill_but_leaves_a_promoted_topic_deleted_and_its_growth_known() {
+    for is_promoted in [true, false] {
+        let world = &mut linked();
+        if is_promoted {
+            promote_orders(world);
+        }
+        send(world, request("failover", &[]));
+        advance(world, Aborting, |_| ());
+        advance(world, FailedOver, |_| ());
+        sync(world, |sync| sync.grown_topics = vec![GrownTopic { name: "orders".into(), missing_offsets: 90 }]);
+        let delete = DeleteTopicsRequest { topic_names: vec!["orders".into()], ..Default::default() };
+        world.run(&world.forwarded(1, KafkaRequest::DeleteTopics(delete)));
+        send(world, request("rewind", &[]));
+        send(world, request("create", &[]));
+        let link = &world.image.links["old"];
+        assert_eq!((link.state, link.grown_topics.get("orders")), (Following, is_promoted.then_some(&90)));
+        assert_eq!(world.image.topic_by_name("orders").is_none(), is_promoted);
+        send(world, request("rewind", &["orders"]));
+        assert!(mirror(world).state == Following && world.image.links["old"].grown_topics.is_empty());
+    }
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! The account of a link. Each source topic in scope is one of these:
 //!
 //! - a mirror topic, whose leaders report its state;
-//! - *released*: promoted or failed over at known offsets, and perhaps deleted here since;
+//! - *released*: promoted or failed over at known offsets, and perhaps deleted here since. A failed-over topic is a
+//!   problem while the link continues, because it may be left from a drill;
 //! - excluded by the operator, with a note;
 //! - a problem, with a note that says so. This is the default for a topic that is none of the above.
 //!
@@ -9,9 +10,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_metadata::{DeletedMirror, Link, LinkState, MetadataImage, NoteKind};
+use raftsman_metadata::{DeletedMirror, Link, LinkState, MetadataImage, NoteKind, features};
 use raftsman_protocol::Str;
-use raftsman_protocol::messages::alter_link::SourceTopic;
+use raftsman_protocol::messages::alter_link::{GrownTopic, SourceTopic};
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use raftsman_types::{Offset, TopicId};
 
@@ -37,7 +38,7 @@ pub type SourceEnds = BTreeMap<Str, Result<Vec<Offset>, String>>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SourceUse {
     Copied,
-    /// Only to report records that arrive after a promotion.
+    /// Only to keep the account, after a promotion or during a pause.
     Watched,
     None,
 }
@@ -46,10 +47,7 @@ pub fn source_use(image: &MetadataImage, link: &Link) -> SourceUse {
     let has = |state: fn(LinkState) -> bool| image.mirrors.values().any(|it| it.link_id == link.id && state(it.state));
     if link.state.copies() || has(|state| state.follows() || state == LinkState::Recopying) {
         SourceUse::Copied
-    } else if link.state == LinkState::Promoted
-        || (link.state == LinkState::Paused
-            && (has(LinkState::is_writable) || image.deleted_mirrors_of(link.id).next().is_some()))
-    {
+    } else if matches!(link.state, LinkState::Promoted | LinkState::Paused) {
         SourceUse::Watched
     } else {
         SourceUse::None
@@ -67,12 +65,15 @@ pub struct Account<'a> {
     name: &'a str,
     link: &'a Link,
     read_only: BTreeSet<&'a str>,
+    /// The notes for the growth that is stored in the metadata.
+    known_growth: Vec<LinkNote>,
     released: BTreeMap<&'a str, Released>,
 }
 
 impl<'a> Account<'a> {
     pub fn of(image: &'a MetadataImage, name: &'a str, link: &'a Link, selection: &Selection) -> Account<'a> {
-        let mut account = Account { name, link, read_only: BTreeSet::new(), released: BTreeMap::new() };
+        let known_growth = known_growth(name, link, selection);
+        let mut account = Account { name, link, known_growth, read_only: BTreeSet::new(), released: BTreeMap::new() };
         let released =
             |topic: &str, copy, is_deleted| Released { copy, is_deleted, is_excluded: selection.excludes_topic(topic) };
         for (topic, copy) in image.deleted_mirrors_of(link.id) {
@@ -126,11 +127,18 @@ impl<'a> Account<'a> {
         }
         for source in self.watched(survey) {
             notes.extend(match ends.get(&source.name) {
-                Some(Ok(ends)) => self.growth(source, ends),
+                Some(Ok(ends)) => {
+                    let (missing, cause) = self.growth(source, ends);
+                    (missing > 0).then(|| growth_note(self.name, self.link, &source.name, cause, missing))
+                }
                 Some(Err(why)) => Some(self.unchecked(&source.name, why)),
                 None => Some(self.unchecked(&source.name, "the source did not respond")),
             });
         }
+        let grown = notes.iter().filter(|it| it.kind == NoteKind::SourceGrew.name());
+        let grown = BTreeSet::from_iter(grown.map(|it| it.subject.clone()));
+        notes.extend(self.known_growth.iter().filter(|it| !grown.contains(&it.subject)).cloned());
+        notes.extend(self.failed_over(latest, survey));
         let message = format!(
             "The topic was deleted here after it became writable. To copy it again, run `raftsman link recopy {} \
              --topic TOPIC`.",
@@ -140,6 +148,38 @@ impl<'a> Account<'a> {
         notes.extend(deleted.map(|it| note(NoteKind::Deleted, &it.name, &message)));
         let missing = self.missing(latest, survey, notes);
         notes.extend(missing);
+    }
+
+    /// The topics that a failover has left behind while the link continues.
+    fn failed_over(&self, latest: &MetadataImage, survey: &Survey) -> Vec<LinkNote> {
+        let continues = match self.link.state {
+            LinkState::Promoting => true,
+            LinkState::Following | LinkState::Paused => !self.read_only.is_empty(),
+            _ => false,
+        };
+        // Without exclusions, the operator could not accept the problem.
+        if !continues || !features::has_link_accounts(latest) {
+            return Vec::new();
+        }
+        let message = format!(
+            "The topic was failed over, so its records and group offsets may differ from the source's. To follow the \
+             source again, run `raftsman link rewind {name} --topic TOPIC`. To keep the topic as it is here, run \
+             `raftsman link exclude {name} --topic TOPIC`.",
+            name = self.name
+        );
+        let left = survey.topics.values().filter(|it| self.released(it).is_some_and(|it| it.copy.is_failed_over));
+        left.map(|it| note(NoteKind::FailedOver, &it.name, &message)).collect()
+    }
+
+    /// The growth that the notes report as a problem, and that the metadata lacks.
+    pub fn new_growth(&self, survey: &Survey, ends: &SourceEnds, notes: &[LinkNote]) -> Vec<GrownTopic> {
+        let grown = notes.iter().filter(|it| it.is_problem && it.kind == NoteKind::SourceGrew.name());
+        let measured = |name: &Str| {
+            let (missing_offsets, _) = self.growth(survey.topics.get(name)?, ends.get(name)?.as_ref().ok()?);
+            Some(GrownTopic { name: name.clone(), missing_offsets })
+        };
+        let unknown = grown.map(|it| &it.subject).filter(|name| !self.link.grown_topics.contains_key(&***name));
+        unknown.filter_map(measured).collect()
     }
 
     fn missing(&self, latest: &MetadataImage, survey: &Survey, notes: &[LinkNote]) -> Vec<LinkNote> {
@@ -155,6 +195,7 @@ impl<'a> Account<'a> {
             // These topics are watched.
             LinkState::Promoted => return Vec::new(),
             state if state.copies() => (NoteKind::Topic, "The mirror topic has not been created yet."),
+            LinkState::Paused => (NoteKind::Topic, "The topic is not copied. Resume the link, or exclude the topic."),
             _ => (NoteKind::Waiting, "The topic is not copied, because the link is not following its source."),
         };
         let existing = survey.topic_ids.iter().filter_map(|(name, id)| Some((&**name, (*id)?)));
@@ -167,7 +208,8 @@ impl<'a> Account<'a> {
         LinkNote { is_problem: self.link.state.copies(), ..note(NoteKind::Unchecked, topic, &message) }
     }
 
-    fn growth(&self, source: &SourceTopic, ends: &[Offset]) -> Option<LinkNote> {
+    /// How many of the source's offsets are missing here, and why.
+    fn growth(&self, source: &SourceTopic, ends: &[Offset]) -> (Offset, &'static str) {
         let (copied, cause) = match self.released(source) {
             Some(it) if it.copy.has_source(TopicId(source.topic_id)) => {
                 (&it.copy.ends[..], "The source topic has grown since the link stopped copying it")
@@ -176,16 +218,25 @@ impl<'a> Account<'a> {
             None => (&[][..], "The source topic was created after the link was promoted"),
         };
         let grown = ends.iter().enumerate().map(|(index, end)| end - copied.get(index).unwrap_or(&0));
-        let missing = grown.fold(0, |sum: Offset, grown| sum.saturating_add(grown.max(0)));
-        let message = format!(
-            "{cause}. Offsets that are missing here: {missing}. Stop its producers in the source cluster. To accept \
-             the loss, run `raftsman link exclude {} --topic {}`.",
-            self.name, source.name
-        );
-        // A failover of the whole link accepts that records are missing.
-        let is_problem = !matches!(self.link.state, LinkState::FailingOver | LinkState::FailedOver);
-        (missing > 0).then(|| LinkNote { is_problem, ..note(NoteKind::SourceGrew, &source.name, &message) })
+        (grown.fold(0, |sum: Offset, grown| sum.saturating_add(grown.max(0))), cause)
     }
+}
+
+/// The notes for the growth that the link has found earlier, which need no source.
+pub fn known_growth(name: &str, link: &Link, selection: &Selection) -> Vec<LinkNote> {
+    let cause = "An earlier check found records in the source topic that the link has not copied";
+    let grown = link.grown_topics.iter().filter(|(topic, _)| !selection.excludes_topic(topic));
+    grown.map(|(topic, missing)| growth_note(name, link, topic, cause, *missing)).collect()
+}
+
+fn growth_note(name: &str, link: &Link, topic: &str, cause: &str, missing: Offset) -> LinkNote {
+    let message = format!(
+        "{cause}. Offsets that are missing here: {missing}. Stop its producers in the source cluster. To accept the \
+         loss, run `raftsman link exclude {name} --topic {topic}`."
+    );
+    // A failover of the whole link accepts that records are missing.
+    let is_problem = !matches!(link.state, LinkState::FailingOver | LinkState::FailedOver);
+    LinkNote { is_problem, ..note(NoteKind::SourceGrew, topic, &message) }
 }
 
 pub fn is_about_topic(note: &LinkNote) -> bool {
@@ -194,7 +245,7 @@ pub fn is_about_topic(note: &LinkNote) -> bool {
 
 /// Whether a link in the opposite direction could explain the note.
 pub fn may_be_own_topic(note: &LinkNote) -> bool {
-    matches!(NoteKind::from_name(&note.kind), Some(NoteKind::NameTaken | NoteKind::SourceGrew))
+    matches!(NoteKind::from_name(&note.kind), Some(NoteKind::NameTaken | NoteKind::SourceGrew | NoteKind::FailedOver))
 }
 
 /// Two clusters can follow each other. A source topic that mirrors this cluster's topic has nothing to copy.

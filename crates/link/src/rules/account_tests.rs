@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
-use raftsman_metadata::LinkState::{FailedOver, Following, Paused, Promoted};
-use raftsman_metadata::{DeletedMirror, Link, LinkSettings, LinkState, MetadataImage, NoteKind};
+use raftsman_metadata::LinkState::{FailedOver, Following, Paused, Promoted, Promoting};
+use raftsman_metadata::{DeletedMirror, Link, LinkSettings, LinkState, MetadataImage, NoteKind, features};
 use raftsman_protocol::messages::alter_link::SourceTopic;
 use raftsman_types::{Offset, Principal, TopicId, Uuid};
 
@@ -12,7 +12,8 @@ use super::topics::Selection;
 const COPIED: Uuid = Uuid([1; 16]);
 const RECREATED: Uuid = Uuid([2; 16]);
 
-/// The notes about one source topic, with `!` for a problem. The link has promoted `moved` at offset 5.
+/// The notes about one source topic, with `!` for a problem. The link has promoted `moved` and failed over
+/// `drilled` at offset 5, and has seen `grown` grow.
 fn account_of(state: LinkState, name: &'static str, topic_id: Uuid, ends: Result<&[Offset], NoteKind>) -> String {
     let link = Link {
         id: Uuid([7; 16]),
@@ -22,10 +23,14 @@ fn account_of(state: LinkState, name: &'static str, topic_id: Uuid, ends: Result
         owner: Principal::Node,
         owner_address: None,
         settings: LinkSettings::default(),
+        grown_topics: [("grown".to_owned(), 90)].into_iter().filter(|(topic, _)| topic == name).collect(),
     };
     let mut image = MetadataImage::default();
-    let moved = DeletedMirror { source_topic_id: TopicId(COPIED), ends: vec![5] };
-    image.deleted_mirrors.insert((link.id, "moved".into()), Arc::new(moved));
+    image.features.insert(features::RAFTSMAN_METADATA_VERSION.into(), 4);
+    for (topic, is_failed_over) in [("moved", false), ("drilled", true)] {
+        let copy = DeletedMirror { source_topic_id: TopicId(COPIED), ends: vec![5], is_failed_over };
+        image.deleted_mirrors.insert((link.id, topic.into()), Arc::new(copy));
+    }
     let (mut survey, mut source_ends, mut notes) = (Survey::default(), SourceEnds::new(), Vec::new());
     survey.topic_ids.insert(name.into(), Some(TopicId(topic_id)));
     match ends {
@@ -45,7 +50,12 @@ fn every_source_topic_is_accounted_for() {
     for (state, name, topic_id, ends, expected) in [
         (Following, "new", COPIED, Ok(&[0][..]), "topic!"),
         (Following, "new", COPIED, Err(NoteKind::Permission), "permission!"),
-        (Paused, "new", COPIED, Ok(&[9]), "waiting"),
+        (Paused, "new", COPIED, Ok(&[9]), "topic!"),
+        (Promoting, "drilled", COPIED, Ok(&[5]), "failed-over! deleted"),
+        (Promoting, "moved", COPIED, Ok(&[5]), "deleted"),
+        (FailedOver, "drilled", COPIED, Ok(&[5]), "deleted"),
+        (Promoted, "grown", RECREATED, Ok(&[0]), "source-grew!"),
+        (Promoted, "grown", COPIED, Ok(&[95]), "source-grew!"),
         (Promoted, "new", COPIED, Ok(&[0]), ""),
         (Promoted, "new", COPIED, Ok(&[0, 1]), "source-grew!"),
         (Following, "moved", COPIED, Ok(&[5]), "deleted"),

@@ -320,11 +320,24 @@ impl PartitionCopy {
         if self.source_start > self.view.offsets.source_start { self.source_start } else { 0 }
     }
 
+    /// Whether this cluster has removed records that the source has, while the topic was writable.
+    fn lacks_records(&self, log: &MirrorLog) -> bool {
+        let MirrorOffsets { needed_from, source_start, .. } = self.view.offsets;
+        // A source with a start position could not replace all compacted records.
+        log.start > needed_from || (log.was_compacted && source_start == 0)
+    }
+
+    /// An adoption changes no log, so a log that lacks records needs a rewind.
+    pub fn adoption_failure(&self, log: &MirrorLog) -> Option<CopyFailure> {
+        let is_checked = self.view.state == LinkState::Adopting && self.view.offsets.common_end > 0;
+        (is_checked && self.lacks_records(log)).then_some(CopyFailure::Diverged)
+    }
+
     /// The truncation that a rewind still needs.
     pub fn rewind(&self, log: &MirrorLog) -> Option<MirrorChange> {
-        let MirrorOffsets { needed_from, common_end, .. } = self.view.offsets;
-        // A log cannot grow at its start, so it is emptied.
-        let to = if log.start > needed_from { 0 } else { common_end };
+        let common_end = self.view.offsets.common_end;
+        // A log only grows at its end, so it is emptied.
+        let to = if self.lacks_records(log) { 0 } else { common_end };
         let is_due = self.view.state == LinkState::Truncating && self.failure().is_none() && self.is_current(log);
         (is_due && log.end > to).then_some(MirrorChange::Rewind { common_end, to })
     }

@@ -44,6 +44,7 @@ impl Rig {
             complete_at: WallTime(0),
         };
         let log = MirrorLog {
+            was_compacted: false,
             leader_epoch,
             mirror_epoch: 0,
             start: 0,
@@ -212,6 +213,19 @@ fn a_rewind_is_ready_when_all_in_sync_replicas_have_truncated() {
         rig.log = MirrorLog { start, end, high_watermark: end, is_replicated, ..rig.log };
         let change = to.map(|to| MirrorChange::Rewind { common_end: 5, to });
         assert_eq!((rig.copy.rewind(&rig.log), rig.status().is_ready), (change, is_ready), "{offsets:?}");
+    }
+}
+
+#[test]
+fn a_log_that_lacks_older_records_is_not_adopted_and_is_copied_again() {
+    for (start, was_compacted, lacks_records) in [(2, false, false), (3, false, true), (2, true, true)] {
+        let mut rig = Rig::with_ten_records();
+        rig.view.offsets = MirrorOffsets { needed_from: 2, common_end: 10, ..Default::default() };
+        rig.log = MirrorLog { start, was_compacted, ..rig.log };
+        rig.enter(LinkState::Adopting);
+        assert_eq!(rig.copy.adoption_failure(&rig.log).is_some(), lacks_records);
+        rig.enter(LinkState::Truncating);
+        assert_eq!(rig.copy.rewind(&rig.log), lacks_records.then_some(MirrorChange::Rewind { common_end: 10, to: 0 }));
     }
 }
 

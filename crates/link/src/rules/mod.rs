@@ -7,6 +7,7 @@ pub mod batches;
 pub mod copy;
 #[cfg(test)]
 mod copy_tests;
+pub mod groups;
 pub mod pages;
 pub mod positions;
 pub mod progress;
@@ -19,7 +20,8 @@ use raftsman_protocol::messages::describe_links::{DescribedLink, DescribedMirror
 
 /// A note for the link's account. Its kind decides whether it is a problem.
 pub fn note(kind: NoteKind, subject: &str, message: &str) -> LinkNote {
-    let is_problem = is_left_out(kind, subject) || matches!(kind, NoteKind::SourceGrew | NoteKind::GroupAhead);
+    let is_problem = is_left_out(kind, subject)
+        || matches!(kind, NoteKind::SourceGrew | NoteKind::FailedOver | NoteKind::GroupAhead);
     LinkNote {
         kind: kind.name().into(),
         subject: Str::copy_from(subject),

@@ -20,6 +20,9 @@ pub struct Link {
     pub owner: Principal,
     pub owner_address: Option<IpAddr>,
     pub settings: LinkSettings,
+    /// The source topics that have grown since the link stopped copying them, with the number of offsets that
+    /// were missing when the link found out. A change of this field does not raise the epoch.
+    pub grown_topics: BTreeMap<String, i64>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -112,6 +115,8 @@ pub struct DeletedMirror {
     pub source_topic_id: TopicId,
     /// Where copying ended in each partition.
     pub ends: Vec<Offset>,
+    /// False if the topic was promoted.
+    pub is_failed_over: bool,
 }
 
 impl DeletedMirror {
@@ -119,6 +124,7 @@ impl DeletedMirror {
         DeletedMirror {
             source_topic_id: mirror.source_topic_id,
             ends: mirror.ends.iter().map(|it| it.offset).collect(),
+            is_failed_over: mirror.state == LinkState::FailedOver,
         }
     }
 

@@ -181,11 +181,13 @@ pub struct LinkSync {
     pub acls: Option<Vec<SourceAcl>>,
     /// Version 0.
     pub quotas: Vec<SourceQuota>,
+    /// Version 0, tag 0.
+    pub grown_topics: Vec<GrownTopic>,
 }
 
 impl LinkSync {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             source_cluster_id: r.string(true)?,
             link_epoch: r.i64()?,
             is_complete: r.bool()?,
@@ -193,8 +195,16 @@ impl LinkSync {
             updates: r.array(true, 36, |r| MirrorUpdate::decode(r, version))?,
             acls: r.nullable_array(true, 8, |r| SourceAcl::decode(r, version))?,
             quotas: r.array(true, 11, |r| SourceQuota::decode(r, version))?,
+            grown_topics: Vec::new(),
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.grown_topics = r.array(true, 10, |r| GrownTopic::decode(r, version))?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -206,7 +216,11 @@ impl LinkSync {
         w.array(&self.updates, true, |w, value| value.encode(w, version))?;
         w.nullable_array(self.acls.as_deref(), true, |w, value| value.encode(w, version))?;
         w.array(&self.quotas, true, |w, value| value.encode(w, version))?;
-        w.uvarint(0);
+        let has_grown_topics = !self.grown_topics.is_empty();
+        w.uvarint(u32::from(has_grown_topics));
+        if has_grown_topics {
+            w.tagged_field(0, |w| w.array(&self.grown_topics, true, |w, value| value.encode(w, version)))?;
+        }
         Ok(())
     }
 }
@@ -572,6 +586,30 @@ impl SourceQuotaEntity {
     fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.entity_type, true)?;
         w.nullable_string(self.entity_name.as_ref(), true)?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `AlterLinkRequest`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct GrownTopic {
+    /// Version 0.
+    pub name: Str,
+    /// Version 0.
+    pub missing_offsets: i64,
+}
+
+impl GrownTopic {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self { name: r.string(true)?, missing_offsets: r.i64()? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.string(&self.name, true)?;
+        w.i64(self.missing_offsets);
         w.uvarint(0);
         Ok(())
     }

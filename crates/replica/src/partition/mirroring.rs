@@ -61,6 +61,9 @@ impl Partition {
             high_watermark: state.high_watermark,
             end,
             has_open_transaction: state.log.last_stable_offset() < end,
+            was_compacted: !state.log.config().compact
+                && state.tiered().is_none()
+                && state.log.compacted_upto() > state.log.log_start_offset(),
             is_replicated: leader.followers_with(end).count() + 1 >= leader.isr().committed().len(),
         })
     }

@@ -11,6 +11,8 @@ pub struct MirrorLog {
     pub high_watermark: Offset,
     pub end: Offset,
     pub has_open_transaction: bool,
+    /// Whether compaction has run on the log, although the topic is not compacted now.
+    pub was_compacted: bool,
     /// Whether every in-sync follower has reported, in this leader epoch, that it has the whole log.
     pub is_replicated: bool,
 }

@@ -11,8 +11,9 @@ use crate::metadata as pb;
 use crate::metadata::record::Record as Kind;
 
 pub(super) fn link_to_pb(name: &str, link: Option<&Link>) -> Kind {
-    let link =
-        link.cloned().map(|Link { id, epoch, state, source_cluster_id, owner, owner_address, settings }| pb::Link {
+    let grown = |(name, missing_offsets)| pb::GrownTopic { name, missing_offsets };
+    let link = link.cloned().map(
+        |Link { id, epoch, state, source_cluster_id, owner, owner_address, settings, grown_topics }| pb::Link {
             id: id_bytes(id),
             epoch,
             state: state.code().into(),
@@ -29,7 +30,9 @@ pub(super) fn link_to_pb(name: &str, link: Option<&Link>) -> Kind {
             copies_acls: settings.copies_acls,
             copies_quotas: settings.copies_quotas,
             bytes_per_second: settings.bytes_per_second,
-        });
+            grown_topics: grown_topics.into_iter().map(grown).collect(),
+        },
+    );
     Kind::SetLink(pb::SetLink { name: name.to_owned(), link })
 }
 
@@ -46,6 +49,7 @@ pub(super) fn link_from_pb(record: &pb::SetLink) -> Result<MetadataRecord, Conve
         source_cluster_id: text(&link.source_cluster_id),
         owner: link.owner.map_or(Principal::Node, |user| Principal::User(user.into())),
         owner_address: link.owner_address.map(|address| address.parse()).transpose().map_err(malformed)?,
+        grown_topics: link.grown_topics.into_iter().map(|it| (it.name, it.missing_offsets)).collect(),
         settings: LinkSettings {
             bootstrap_servers: link.bootstrap_servers,
             properties,
@@ -123,15 +127,19 @@ pub(super) fn mirror_from_pb(record: &pb::SetMirror) -> Result<MetadataRecord, C
 }
 
 pub(super) fn deleted_mirror_to_pb(link_id: Uuid, topic: &str, mirror: Option<&DeletedMirror>) -> Kind {
-    let mirror =
-        mirror.map(|it| pb::DeletedMirror { source_topic_id: id_bytes(it.source_topic_id.0), ends: it.ends.clone() });
+    let mirror = mirror.map(|it| pb::DeletedMirror {
+        source_topic_id: id_bytes(it.source_topic_id.0),
+        ends: it.ends.clone(),
+        is_failed_over: it.is_failed_over,
+    });
     Kind::SetDeletedMirror(pb::SetDeletedMirror { link_id: id_bytes(link_id), topic: topic.to_owned(), mirror })
 }
 
 pub(super) fn deleted_mirror_from_pb(record: &pb::SetDeletedMirror) -> Result<MetadataRecord, ConvertError> {
     let mirror = record.mirror.as_ref().map(|it| {
         let source_topic_id = topic_id("set_deleted_mirror.source_topic_id", &it.source_topic_id);
-        source_topic_id.map(|source_topic_id| Arc::new(DeletedMirror { source_topic_id, ends: it.ends.clone() }))
+        let (ends, is_failed_over) = (it.ends.clone(), it.is_failed_over);
+        source_topic_id.map(|source_topic_id| Arc::new(DeletedMirror { source_topic_id, ends, is_failed_over }))
     });
     Ok(MetadataRecord::SetDeletedMirror {
         link_id: id_from_bytes("set_deleted_mirror.link_id", &record.link_id)?,

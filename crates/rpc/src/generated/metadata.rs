@@ -555,6 +555,15 @@ pub struct Link {
     pub excluded_topics: ::prost::alloc::string::String,
     #[prost(string, tag = "16")]
     pub excluded_groups: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "30")]
+    pub grown_topics: ::prost::alloc::vec::Vec<GrownTopic>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GrownTopic {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(int64, tag = "2")]
+    pub missing_offsets: i64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LinkProperty {
@@ -607,6 +616,8 @@ pub struct DeletedMirror {
     pub source_topic_id: ::prost::bytes::Bytes,
     #[prost(int64, repeated, tag = "2")]
     pub ends: ::prost::alloc::vec::Vec<i64>,
+    #[prost(bool, tag = "3")]
+    pub is_failed_over: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MirrorOffsets {

@@ -115,6 +115,7 @@ mod tests {
             source_cluster_id: "old".into(),
             owner: raftsman_types::Principal::Node,
             owner_address: None,
+            grown_topics: Default::default(),
             settings: raftsman_metadata::LinkSettings { properties, ..Default::default() },
         };
         let records = [

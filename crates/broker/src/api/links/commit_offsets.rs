@@ -1,6 +1,7 @@
 //! CommitLinkOffsets: stores the source cluster's offsets for groups that this broker coordinates.
 //! The mirror epochs keep a late request from overwriting the offsets of a promoted topic, and
 //! `replaces_up_to` keeps the link from rewinding a group that has moved to this cluster.
+//! Offsets for promoted topics are only compared.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,18 +16,24 @@ use raftsman_protocol::messages::alter_share_group_offsets::{
 use raftsman_protocol::messages::commit_link_offsets::{
     CommitLinkOffsetsRequest, CommitLinkOffsetsResponse, KeptOffset, LinkedGroup, LinkedOffset, RewoundTopic,
 };
+use raftsman_protocol::messages::delete_share_group_offsets::{
+    DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequestTopic,
+};
 use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
 };
 use raftsman_protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
+use raftsman_protocol::messages::offset_delete::{
+    OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
+};
 use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use raftsman_types::{BrokerId, Caller, ErrorCode, Offset, TopicId, Uuid};
 
 use crate::api::authorize::refusable;
-use crate::api::groups::{offset_commit, offset_fetch};
-use crate::api::share::{alter_share_group_offsets, describe_share_group_offsets};
+use crate::api::groups::{offset_commit, offset_delete, offset_fetch};
+use crate::api::share::{alter_share_group_offsets, delete_share_group_offsets, describe_share_group_offsets};
 use crate::api::{CloseReason, Context, internal_topics};
 use crate::quotas::CallerQuotas;
 
@@ -63,11 +70,12 @@ pub async fn handle(
         quotas: CallerQuotas::default(),
         state: ctx.state.clone(),
     };
-    if !request.rewound.is_empty() {
+    if request.groups.is_empty() && !request.rewound.is_empty() {
         return rewind(&node, &request.rewound).await;
     }
     let mut response = CommitLinkOffsetsResponse::default();
-    for result in join_all(request.groups.iter().map(|group| copy(&node, group))).await {
+    let rewound = BTreeMap::from_iter(request.rewound.iter().map(|it| (it.topic_id, it.mirror_epoch)));
+    for result in join_all(request.groups.iter().map(|group| copy(&node, group, &rewound))).await {
         let (error, kept) = result?;
         response.group_errors.push(error);
         response.kept.extend(kept);
@@ -110,36 +118,87 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
     Ok(response)
 }
 
-/// Returns the group's error code, and the local offsets that stay because they are ahead.
-async fn copy(ctx: &Context, group: &LinkedGroup) -> Result<(i16, Vec<KeptOffset>), CloseReason> {
-    let (stored, error) = stored_offsets(ctx, group).await?;
+/// Returns the group's error code, and the local offsets that stay although they are ahead, or, in a
+/// promoted topic, behind. `rewound` has the mirror epochs of topics whose other offsets are deleted.
+async fn copy(
+    ctx: &Context,
+    group: &LinkedGroup,
+    rewound: &BTreeMap<Uuid, i64>,
+) -> Result<(i16, Vec<KeptOffset>), CloseReason> {
+    let (mut stored, error) = stored_offsets(ctx, group).await?;
     let image = ctx.state.metadata.load();
-    let mirror = |it: &LinkedOffset| image.mirrors.get(&TopicId(it.topic_id));
-    let is_current =
-        |it: &LinkedOffset| mirror(it).is_some_and(|mirror| mirror.epoch == it.mirror_epoch && mirror.state.follows());
-    if !group.offsets.iter().all(is_current) {
+    let state =
+        |id: Uuid, epoch: i64| image.mirrors.get(&TopicId(id)).filter(|it| it.epoch == epoch).map(|it| it.state);
+    let state_of = |it: &LinkedOffset| state(it.topic_id, it.mirror_epoch);
+    let is_current = |it: &LinkedOffset| state_of(it).is_some_and(|it| it.follows() || it == LinkState::Promoted);
+    if !group.offsets.iter().all(is_current)
+        || !rewound.iter().all(|(id, epoch)| state(*id, *epoch).is_some_and(LinkState::follows))
+    {
         return Ok((ErrorCode::FencedLeaderEpoch.code(), Vec::new()));
     }
     if error != 0 && error != ErrorCode::GroupIdNotFound.code() {
         return Ok((error, Vec::new()));
     }
+    let delete_error = delete_others(ctx, group, rewound, &mut stored).await?;
     let (mut changed, mut kept, mut is_behind_promotion) = (Vec::new(), Vec::new(), false);
     for sent in &group.offsets {
         let LinkedOffset { topic_id, partition, .. } = *sent;
         let (offset, metadata) = stored.get(&(topic_id, partition)).cloned().unwrap_or((-1, Str::default()));
         let is_unchanged = offset == sent.offset && *metadata == *sent.metadata.as_deref().unwrap_or_default();
-        if offset > sent.offset.max(sent.replaces_up_to) {
-            kept.push(KeptOffset { group_id: group.group_id.clone(), has_members: false, topic_id, partition, offset });
+        let is_behind = offset.max(0) < sent.offset;
+        let local = || KeptOffset { group_id: group.group_id.clone(), has_members: false, topic_id, partition, offset };
+        if state_of(sent) == Some(LinkState::Promoted) {
+            kept.extend(is_behind.then(local));
+        } else if offset > sent.offset.max(sent.replaces_up_to) {
+            kept.push(local());
         } else if !(is_unchanged && group.skips_unchanged) {
             changed.push(sent.clone());
-            is_behind_promotion |=
-                offset.max(0) < sent.offset && mirror(sent).is_some_and(|it| it.state.is_promoting());
+            is_behind_promotion |= is_behind && state_of(sent).is_some_and(LinkState::is_promoting);
         }
     }
     let error = if changed.is_empty() { 0 } else { commit(ctx, group, &changed).await? };
+    let error = if error == 0 { delete_error } else { error };
     // Such a group would read records again if its topics were promoted without these offsets.
     let has_members = matches!(ErrorCode::from_code(error), ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup);
     Ok((if has_members && is_behind_promotion { ErrorCode::GroupSubscribedToTopic.code() } else { error }, kept))
+}
+
+/// Deletes the offsets for `rewound` topics that the group does not have in the source, so that it
+/// does not skip what it has read in a drill. Returns the group's error code.
+async fn delete_others(
+    ctx: &Context,
+    group: &LinkedGroup,
+    rewound: &BTreeMap<Uuid, i64>,
+    stored: &mut StoredOffsets,
+) -> Result<i16, CloseReason> {
+    let mut others = BTreeSet::from_iter(
+        stored.iter().filter(|((id, _), (offset, _))| rewound.contains_key(id) && *offset >= 0).map(|(key, _)| *key),
+    );
+    for sent in &group.offsets {
+        others.remove(&(sent.topic_id, sent.partition));
+    }
+    if others.is_empty() {
+        return Ok(0);
+    }
+    let (image, group_id, others) = (ctx.state.metadata.load(), group.group_id.clone(), Vec::from_iter(others));
+    let by_topic = others.chunk_by(|a, b| a.0 == b.0);
+    let by_topic = Vec::from_iter(
+        by_topic.filter_map(|all| Some((Str::copy_from(&image.topic(TopicId(all[0].0))?.name), all.to_vec()))),
+    );
+    if group.is_share {
+        // A share group loses whole topics, so their other offsets are committed again.
+        stored.retain(|(id, _), _| others.iter().all(|other| other.0 != *id));
+        let topics = by_topic.into_iter().map(|(topic_name, _)| DeleteShareGroupOffsetsRequestTopic { topic_name });
+        let request = DeleteShareGroupOffsetsRequest { group_id, topics: topics.collect() };
+        return Ok(error_of(&delete_share_group_offsets::handle(ctx, request, 0).await?));
+    }
+    let topics = by_topic.into_iter().map(|(name, all)| OffsetDeleteRequestTopic {
+        name,
+        partitions: all.iter().map(|it| OffsetDeleteRequestPartition { partition_index: it.1 }).collect(),
+    });
+    let request = OffsetDeleteRequest { group_id, topics: topics.collect() };
+    let error = error_of(&offset_delete::handle(ctx, request, 0).await?);
+    Ok(if error == ErrorCode::GroupSubscribedToTopic.code() { ErrorCode::NonEmptyGroup.code() } else { error })
 }
 
 /// Returns the group's error code. The coordinator rejects a group with members.

@@ -42,9 +42,12 @@ impl<'a> LinkChange<'a> {
     pub fn store_link(&mut self) {
         if self.draft.image().links.get(&self.name).is_none_or(|stored| **stored != self.link) {
             self.link.epoch = self.epoch_after(self.link.epoch);
-            self.draft
-                .push(MetadataRecord::SetLink { name: self.name.clone(), link: Some(Arc::new(self.link.clone())) });
+            self.push_link();
         }
+    }
+
+    pub fn push_link(&mut self) {
+        self.draft.push(MetadataRecord::SetLink { name: self.name.clone(), link: Some(Arc::new(self.link.clone())) });
     }
 
     pub fn store_mirror(&mut self, topic_id: TopicId, mirror: Mirror) {

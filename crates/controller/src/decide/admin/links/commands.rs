@@ -66,6 +66,7 @@ pub(super) fn configure(
             owner: call.caller.principal.clone(),
             owner_address: call.caller.address,
             settings: settings(request),
+            grown_topics: existing.map(|link| link.grown_topics.clone()).unwrap_or_default(),
         });
     };
     Err(invalid(problem))
@@ -155,6 +156,7 @@ impl LinkChange<'_> {
                 "Cannot recopy topic {topic}, because a new topic has its name. Delete that topic first."
             )));
         }
+        self.forget_growth(&topic);
         self.draft.push(MetadataRecord::SetDeletedMirror { link_id, topic, mirror: None });
         Ok(true)
     }

@@ -5,6 +5,7 @@ mod access;
 mod change;
 mod commands;
 mod exclude;
+mod growth;
 mod progress;
 mod promotion;
 mod rewind;
@@ -69,6 +70,7 @@ fn decide(
                 change.apply_updates(sync, rng);
             }
             sync.topics.iter().for_each(|topic| change.follow(topic, action == LinkAction::Create, rng));
+            change.update_growth(if action == LinkAction::Sync { &sync.grown_topics } else { &[] });
             change.close_if_done(sync.is_complete);
             if action == LinkAction::Create {
                 change.report_topics(&[]);

@@ -4,7 +4,8 @@
 //! clusters have the same records up to the ends of the latest one.
 
 use raftsman_metadata::{
-    LinkState, Mirror, MirrorEnd, MirrorOffsets, NoteKind, Operation, RemoteLogUse, TopicImage, features,
+    ConfigResource, LinkState, Mirror, MirrorEnd, MirrorOffsets, NoteKind, Operation, RemoteLogUse, TopicImage,
+    features,
 };
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, SourceTopic};
 use raftsman_settings::topic;
@@ -41,10 +42,17 @@ impl LinkChange<'_> {
             is_changed |= self.rewind_topic(source, is_forced, rng)?;
             self.draft.may_split();
         }
-        if self.link.state.is_writable() && is_changed {
+        // A drill also ends if it has left nothing to rewind, but not while the source follows this cluster.
+        let image = self.draft.image();
+        let is_followed = |it: &SourceTopic| image.topic_ids.get(&*it.name) == Some(&TopicId(it.follows));
+        let ends_drill = self.link.state == LinkState::FailedOver
+            && request.topics.is_empty()
+            && !request.sync.topics.iter().any(is_followed);
+        if self.link.state.is_writable() && (is_changed || ends_drill) {
             self.link.state = LinkState::Following;
             self.store_link();
         }
+        self.update_growth(&[]);
         self.report_topics(&request.topics);
         Ok(())
     }
@@ -57,7 +65,11 @@ impl LinkChange<'_> {
         rng: &mut impl Rng,
     ) -> Result<bool, RequestError> {
         let Some(topic) = self.draft.image().topic_by_name(&source.name).cloned() else {
-            if !self.was_deleted(source) {
+            let Some(deleted) = self.deleted_copy(source) else { return Ok(false) };
+            if !deleted.is_failed_over && !is_forced {
+                let message =
+                    "The topic was promoted and deleted. To copy it again, name it with --topic, or add --force.";
+                self.note(NoteKind::NameTaken, &source.name, message.to_owned());
                 return Ok(false);
             }
             authorize(self.call, Operation::Alter, &source.name)?;
@@ -86,6 +98,13 @@ impl LinkChange<'_> {
         Ok(false)
     }
 
+    /// Whether compaction in this cluster may have removed records that the source keeps.
+    pub fn compacts_more(&self, topic: &TopicImage, source: &SourceTopic) -> bool {
+        let settings = self.draft.image().configs.get(&ConfigResource::topic(topic.name.clone()));
+        let policy = settings.and_then(|it| it.get(topic::CLEANUP_POLICY.name()));
+        policy.is_some_and(|it| it.contains("compact")) && tombstone_retention_ms(source).is_none()
+    }
+
     fn fork(&self, topic: &TopicImage, mirror: Option<&Mirror>, source: &SourceTopic) -> Option<Fork> {
         let id = TopicId(source.topic_id);
         // Without topic IDs, only the same link is known to have copied the same topic.
@@ -98,7 +117,11 @@ impl LinkChange<'_> {
             complete_at: it.complete_at,
             is_promoted_here: it.state == LinkState::Promoted,
         });
-        let there = (source.promoted_from == topic.id.0).then(|| Fork {
+        // A copy that has already returned to the source's switch is newer, even if it has stopped below it.
+        let common_ends = mirror.filter(is_copy).into_iter().flat_map(|it| &it.offsets).map(|it| &it.common_end);
+        let is_superseded =
+            here.as_ref().is_some_and(|it| !it.is_promoted_here) && common_ends.eq(&source.promoted_ends);
+        let there = (source.promoted_from == topic.id.0 && !is_superseded).then(|| Fork {
             ends: source.promoted_ends.clone(),
             complete_at: WallTime(source.promoted_ms),
             is_promoted_here: false,
@@ -124,7 +147,8 @@ impl LinkChange<'_> {
             let is_outdated =
                 tombstone_retention_ms(source).is_some_and(|ms| mirror.complete_at.0 - fork.complete_at.0 > ms);
             mirror.complete_at = if is_outdated { mirror.complete_at } else { fork.complete_at };
-            mirror.offsets = (0..source.logs.len()).map(|it| offsets(it, before, source, fork, is_outdated)).collect();
+            let starts_over = is_outdated || self.compacts_more(topic, source);
+            mirror.offsets = (0..source.logs.len()).map(|it| offsets(it, before, source, fork, starts_over)).collect();
         }
         let is_tiered = self.draft.image().remote_logs_of(topic.id).any(|(partition, log)| {
             let MirrorOffsets { needed_from, common_end, .. } = mirror.offsets_of(partition);
@@ -164,7 +188,7 @@ fn offsets(
     before: Option<&Mirror>,
     source: &SourceTopic,
     fork: &Fork,
-    is_outdated: bool,
+    starts_over: bool,
 ) -> MirrorOffsets {
     let (log, before) = (&source.logs[index], before.map(|it| (it.state, it.offsets_of(index as i32))));
     // A source that has lost records may have diverged anywhere.
@@ -173,7 +197,7 @@ fn offsets(
     MirrorOffsets {
         start,
         source_start: source.promoted_starts.get(index).copied().unwrap_or(0),
-        needed_from: if is_outdated || log.start > common_end { -1 } else { log.first_wanted.max(start) },
+        needed_from: if starts_over || log.start > common_end { -1 } else { log.first_wanted.max(start) },
         common_end,
         old_end: before.filter(|(state, _)| state.is_rewinding()).map_or(0, |(_, it)| it.old_end),
         new_end: 0,

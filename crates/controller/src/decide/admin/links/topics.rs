@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use raftsman_metadata::{
-    ConfigResource, LinkState, Mirror, MirrorEnd, MirrorOffsets, NoteKind, Operation, Resource, Settings, TopicImage,
-    features,
+    ConfigResource, DeletedMirror, LinkState, Mirror, MirrorEnd, MirrorOffsets, NoteKind, Operation, Resource,
+    Settings, TopicImage, features,
 };
 use raftsman_protocol::messages::alter_link::{SourceLog, SourceTopic};
 use raftsman_protocol::messages::create_partitions::CreatePartitionsTopic;
@@ -34,7 +34,7 @@ impl LinkChange<'_> {
             }
             (_, Some(_)) => Ok(()),
             _ if !self.link.state.copies() || is_internal_topic(&source.name) => Ok(()),
-            _ if self.was_deleted(source) => Ok(()),
+            _ if self.deleted_copy(source).is_some() => Ok(()),
             _ if !self.owner_may(Operation::Alter, Resource::Topic(&source.name)) => {
                 let message = format!(
                     "{} created the link, and needs the Alter permission on this topic in this cluster.",
@@ -67,10 +67,12 @@ impl LinkChange<'_> {
         self.draft.may_split();
     }
 
-    /// Whether this link's copy of the topic was deleted after it became writable.
-    pub fn was_deleted(&self, source: &SourceTopic) -> bool {
-        let deleted = self.draft.image().deleted_mirrors.get(&(self.link.id, (&source.name).into()));
-        deleted.is_some_and(|it| it.has_source(TopicId(source.topic_id)))
+    /// This link's copy of the topic, if it was deleted after it became writable. A new source topic of that name
+    /// does not count, unless copying it would hide that records of the old one are missing.
+    pub fn deleted_copy(&self, source: &SourceTopic) -> Option<&DeletedMirror> {
+        let deleted = self.draft.image().deleted_mirrors.get(&(self.link.id, (&source.name).into()))?;
+        let has_grown = self.link.grown_topics.contains_key(&*source.name);
+        (has_grown || deleted.has_source(TopicId(source.topic_id))).then_some(&**deleted)
     }
 
     pub fn new_mirror(&self, source: &SourceTopic, replaced: Option<&TopicImage>) -> Mirror {
@@ -94,11 +96,19 @@ impl LinkChange<'_> {
         let end = |offset: &i64| MirrorEnd { offset: *offset, source_offset: -1, aborted_producers: Vec::new() };
         let (ends, complete_at) = (source.promoted_ends.iter().map(end).collect(), WallTime(source.promoted_ms));
         let start = |start: &i64| MirrorOffsets { source_start: *start, ..Default::default() };
-        let offsets = source.promoted_starts.iter().map(start).collect::<Vec<_>>();
+        let mut offsets = source.promoted_starts.iter().map(start).collect::<Vec<_>>();
         if !offsets.is_empty()
             && let Err(message) = features::check_link_option(self.draft.image(), "a source with a start position")
         {
             return self.note(NoteKind::Topic, &source.name, message);
+        }
+        // The leaders check that they still have the older records.
+        if features::has_link_accounts(self.draft.image()) {
+            offsets.resize(offsets.len().max(source.logs.len()), MirrorOffsets::default());
+            let compacts_more = self.compacts_more(topic, source);
+            for ((offsets, log), end) in offsets.iter_mut().zip(&source.logs).zip(&source.promoted_ends) {
+                (offsets.needed_from, offsets.common_end) = (if compacts_more { -1 } else { log.first_wanted }, *end);
+            }
         }
         self.store_mirror(
             topic.id,

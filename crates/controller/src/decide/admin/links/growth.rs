@@ -1,0 +1,40 @@
+//! Stores which source topics have grown since the link stopped copying them. The problem then outlasts the
+//! source topic, the source cluster and the link coordinator.
+
+use raftsman_metadata::features;
+use raftsman_protocol::messages::alter_link::GrownTopic;
+
+use super::change::LinkChange;
+
+/// Bounds the link's record. Further topics are reported for as long as the source has them.
+const GROWN_TOPICS_MAX: usize = 2_000;
+
+impl LinkChange<'_> {
+    /// Adds the reported topics, and removes those that this link copies again.
+    pub fn update_growth(&mut self, reported: &[GrownTopic]) {
+        let image = self.draft.image();
+        if !features::has_link_accounts(image) || (reported.is_empty() && self.link.grown_topics.is_empty()) {
+            return;
+        }
+        let mut grown = self.link.grown_topics.clone();
+        for topic in reported {
+            if grown.len() < GROWN_TOPICS_MAX {
+                grown.entry(topic.name.to_string()).or_insert(topic.missing_offsets);
+            }
+        }
+        grown.retain(|name, _| {
+            let mirror = image.topic_ids.get(name.as_str()).and_then(|id| image.read_only_mirror(*id));
+            mirror.is_none_or(|it| it.link_id != self.link.id)
+        });
+        if grown != self.link.grown_topics {
+            self.link.grown_topics = grown;
+            self.push_link();
+        }
+    }
+
+    pub fn forget_growth(&mut self, topic: &str) {
+        if self.link.grown_topics.remove(topic).is_some() {
+            self.push_link();
+        }
+    }
+}
