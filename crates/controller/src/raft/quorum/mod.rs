@@ -353,11 +353,13 @@ impl Quorum {
     }
 
     /// Sends heartbeats while this controller leads. openraft's own would be too rare with a
-    /// slowed-down clock.
+    /// slowed-down clock. A leader with a stalled store sends none, so that the others replace it:
+    /// a flush that Raft does not wait for would not stop Raft.
     pub async fn send_heartbeats(self: Arc<Quorum>, every: Duration) {
         let mut metrics = self.metrics();
         while metrics.wait_for(|m| m.state == ServerState::Leader).await.is_ok() {
-            if self.raft.trigger().heartbeat().await.is_err() {
+            let is_stalled = *self.stalled.borrow();
+            if !is_stalled && self.raft.trigger().heartbeat().await.is_err() {
                 return;
             }
             tokio::time::sleep(every).await;
