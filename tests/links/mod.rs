@@ -3,6 +3,7 @@
 mod applications;
 mod drills;
 mod failures;
+mod groups;
 mod kills;
 mod omissions;
 pub mod rig;

@@ -76,7 +76,7 @@ fn start_application(side: &Side, folder: &Path) -> Job {
 }
 
 /// Accepts this many records, and returns their offsets.
-fn share(side: &Side, group: &str, count: usize) -> Vec<i64> {
+pub fn share(side: &Side, group: &str, count: usize) -> Vec<i64> {
     let options = ShareOptions { group_id: group.to_owned(), ..ShareOptions::default() };
     let offsets = side.call(async |client| {
         let (mut consumer, mut offsets) = (ShareConsumer::new(client, vec!["jobs".into()], options), Vec::new());

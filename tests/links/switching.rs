@@ -50,7 +50,16 @@ fn topics_settings_and_offsets_follow_until_their_promotion() {
 
     old.commit("orders", 3);
     old.commit("later", 1);
+    new.wait_for_output(
+        "link describe",
+        "offset 3 of the promoted partition orders-0 in the source cluster, but only 2",
+    );
+    new.try_run("link promote east --dry-run").expect_err("the group would process a record again");
+    assert_eq!(new.committed("orders"), Some(2));
+    new.commit("orders", 3);
     new.promote("");
+    assert_has(&new.run("link describe"), &["Groups in scope: 1 promoted"]);
+    new.commit("orders", 2);
     new.promote("");
     assert_eq!([new.committed("orders"), new.committed("later")], [Some(2), Some(1)]);
     assert_has(&new.follow(&old, topics), &["link east is promoted"]);

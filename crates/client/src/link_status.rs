@@ -124,7 +124,8 @@ pub fn problem_notes(link: &DescribedLink) -> Vec<String> {
 pub fn totals(link: &DescribedLink) -> [String; 2] {
     let (mut topics, mut groups) = (BTreeMap::new(), BTreeMap::new());
     topics.extend(link.topics.iter().map(|topic| (&topic.name, Summary::of_topic(topic).state(&topic.state))));
-    groups.extend(link.following_groups.iter().map(|id| (id, "following")));
+    let copied = if link.topics.iter().all(|it| is_writable(&it.state)) { "promoted" } else { "following" };
+    groups.extend(link.following_groups.iter().map(|id| (id, copied)));
     for note in link.notes.iter().filter(|note| !note.subject.is_empty()) {
         match &*note.kind {
             "group" | "group-ahead" => groups.insert(&note.subject, "with a problem"),
