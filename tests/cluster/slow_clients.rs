@@ -134,7 +134,7 @@ impl Consumer {
 
 #[test]
 fn consumers_that_never_read_hold_up_neither_producers_nor_other_consumers() {
-    // A batch is larger than the kernel's buffers, and two exhaust the budget.
+    // A batch is larger than the kernel's buffers, and the budget has space for one.
     let settings = [
         ("queued.max.response.bytes", "20000000"),
         ("queued.max.request.bytes", "1000000"),
@@ -155,6 +155,19 @@ fn consumers_that_never_read_hold_up_neither_producers_nor_other_consumers() {
     assert!(broker.metric("raftsman_network_stalled_connections_total ") > 0);
     drop((never_read, consumer));
     wait_until("all memory to be released", PATIENCE, || broker.metric(USED) == 0);
+}
+
+#[test]
+fn many_consumers_of_a_large_batch_stay_within_the_memory_limit() {
+    let launcher = ["prlimit", "--core=0", &format!("--data={}", 512 * MIB)];
+    let mut broker = Broker::start(1, &[("message.max.bytes", "30000000")], &launcher);
+    broker.produce(0, 20_000_000);
+    // After a restart the batch comes from the file.
+    broker.cluster.node(1).stop(PATIENCE);
+    broker.cluster.start_nodes();
+    let _never_read = Vec::from_iter((0..60).map(|_| Consumer::start(&broker)));
+    wait_until("most fetches to wait", PATIENCE, || broker.metric("raftsman_fetch_memory_waits_total ") >= 50);
+    assert!(broker.metric("process_resident_memory_bytes ") < 384 * MIB && broker.metric(USED) <= 80 * MIB);
 }
 
 #[test]

@@ -16,6 +16,7 @@ pub mod lag;
 pub mod metrics;
 pub mod peers;
 pub mod quotas;
+mod reserved_read;
 pub mod schemas;
 pub mod share;
 pub mod sim;

@@ -4,6 +4,9 @@
 //! them. The less memory is free, the less a response may reserve, so slow clients get equal, small
 //! responses. If nothing is free, fetches wait in order of arrival, and connections whose clients
 //! read nothing are closed.
+//!
+//! A batch that exceeds the share is sent only while a quarter of the budget stays free, and waits in a
+//! queue of its own. Consumers of large batches therefore do not hold up those of small ones.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
@@ -19,14 +22,27 @@ const SHARE_BYTES_MIN: usize = 32 << 10;
 pub struct ResponseBudget {
     limit: usize,
     used: AtomicUsize,
-    waiting: AtomicUsize,
-    /// Held by the first waiter. Tokio's mutex is fair, so it keeps the others in order.
-    queue: Mutex<()>,
-    released: Notify,
+    share_queue: Queue,
+    batch_queue: Queue,
     /// How often a fetch had to wait for memory.
     pub waits: Counter,
     /// Connections that were closed to reclaim memory, because their clients read nothing.
     pub stalled_connections: Counter,
+}
+
+/// The fetches that wait for memory.
+#[derive(Debug, Default)]
+struct Queue {
+    waiting: AtomicUsize,
+    /// Held by the first waiter. Tokio's mutex is fair, so it keeps the others in order.
+    turn: Mutex<()>,
+    released: Notify,
+}
+
+impl Queue {
+    fn is_empty(&self) -> bool {
+        self.waiting.load(SeqCst) == 0
+    }
 }
 
 impl ResponseBudget {
@@ -34,9 +50,8 @@ impl ResponseBudget {
         Arc::new(ResponseBudget {
             limit: limit.max(SHARE_BYTES_MIN),
             used: AtomicUsize::new(0),
-            waiting: AtomicUsize::new(0),
-            queue: Mutex::new(()),
-            released: Notify::new(),
+            share_queue: Queue::default(),
+            batch_queue: Queue::default(),
             waits: Counter::default(),
             stalled_connections: Counter::default(),
         })
@@ -61,7 +76,7 @@ impl ResponseBudget {
     }
 
     fn has_waiters(&self) -> bool {
-        self.waiting.load(SeqCst) > 0
+        !self.share_queue.is_empty() || !self.batch_queue.is_empty()
     }
 
     /// The largest response while the others use `others` bytes. Large responses divide the first
@@ -78,7 +93,11 @@ impl ResponseBudget {
     /// Whether a response's first batch may be sent although it exceeds the share. A batch of any
     /// size has to be sent eventually (KIP-74), so a quarter of the budget counts as enough.
     fn fits_first_batch(&self, others: usize, bytes: usize) -> bool {
-        others + bytes.min(self.limit / 4) <= self.limit
+        self.fits_beyond_share(others, bytes.min(self.limit / 4))
+    }
+
+    fn fits_beyond_share(&self, others: usize, bytes: usize) -> bool {
+        others + bytes <= self.limit - self.limit / 4
     }
 }
 
@@ -97,29 +116,40 @@ impl Reservation {
     /// Reserves memory for the next read. Returns how many of the wanted bytes may be read.
     pub fn reserve(&mut self, wanted: usize) -> usize {
         let total = self.filled.saturating_add(wanted);
-        if total > self.reserved && !self.budget.has_waiters() {
+        if total > self.reserved && self.budget.share_queue.is_empty() {
             self.grow(|budget, others| budget.share(others).min(total));
         }
         wanted.min(self.reserved - self.filled)
     }
 
-    /// Accounts for records that were read. They exceed what was reserved if a single batch does.
-    /// Returns false if the budget has no space for them, and the caller must drop them.
+    /// Reserves memory for a batch that exceeds what [`reserve`](Self::reserve) has allowed. Returns false
+    /// if the budget has no space for it.
     #[must_use]
-    pub fn fill(&mut self, bytes: usize) -> bool {
+    pub fn reserve_batch(&mut self, bytes: usize) -> bool {
         let (total, is_first) = (self.filled + bytes, self.filled == 0);
-        if total > self.reserved && !self.budget.has_waiters() {
+        if total > self.reserved && self.budget.share_queue.is_empty() {
             self.grow(|budget, others| {
-                let fits =
-                    if is_first { budget.fits_first_batch(others, total) } else { others + total <= budget.limit };
-                if fits { total } else { 0 }
+                let fits = if is_first {
+                    budget.fits_first_batch(others, total)
+                } else {
+                    budget.fits_beyond_share(others, total)
+                };
+                if total <= budget.share(others) || (fits && budget.batch_queue.is_empty()) { total } else { 0 }
             });
         }
-        let fits = total <= self.reserved;
-        if fits {
-            self.filled = total;
-        } else {
+        if total > self.reserved {
             self.rejected = bytes;
+        }
+        total <= self.reserved
+    }
+
+    /// Accounts for records that were read. Returns false if they exceed what was reserved and the
+    /// budget has no space for them. The caller must then drop them.
+    #[must_use]
+    pub fn fill(&mut self, bytes: usize) -> bool {
+        let fits = self.reserve_batch(bytes);
+        if fits {
+            self.filled += bytes;
         }
         fits
     }
@@ -136,17 +166,18 @@ impl Reservation {
         self.keep(0);
         let (budget, needed) = (self.budget.clone(), self.rejected);
         budget.waits.add(1);
-        let _waiter = Waiter::count(&budget);
-        let _turn = budget.queue.lock().await;
+        let queue = if needed > 0 { &budget.batch_queue } else { &budget.share_queue };
+        let _waiter = Waiter::count(queue);
+        let _turn = queue.turn.lock().await;
         loop {
             self.grow(|budget, others| match budget.share(others) {
-                share if share > 0 && budget.fits_first_batch(others, needed) => share.max(needed),
+                share if share > 0 && (needed <= share || budget.fits_first_batch(others, needed)) => share.max(needed),
                 _ => 0,
             });
             if self.reserved > 0 {
                 return;
             }
-            budget.released.notified().await;
+            queue.released.notified().await;
         }
     }
 
@@ -156,9 +187,8 @@ impl Reservation {
             self.budget.used.fetch_add(bytes - self.reserved, SeqCst);
         } else if bytes < self.reserved {
             self.budget.used.fetch_sub(self.reserved - bytes, SeqCst);
-            if self.budget.has_waiters() {
-                self.budget.released.notify_one();
-            }
+            let queues = [&self.budget.share_queue, &self.budget.batch_queue];
+            queues.into_iter().filter(|queue| !queue.is_empty()).for_each(|queue| queue.released.notify_one());
         }
         self.reserved = bytes;
     }
@@ -183,12 +213,12 @@ impl Drop for Reservation {
 }
 
 /// Counts as waiting until it is dropped.
-struct Waiter<'a>(&'a ResponseBudget);
+struct Waiter<'a>(&'a Queue);
 
 impl Waiter<'_> {
-    fn count(budget: &ResponseBudget) -> Waiter<'_> {
-        budget.waiting.fetch_add(1, SeqCst);
-        Waiter(budget)
+    fn count(queue: &Queue) -> Waiter<'_> {
+        queue.waiting.fetch_add(1, SeqCst);
+        Waiter(queue)
     }
 }
 
@@ -246,18 +276,33 @@ mod tests {
     #[test]
     fn waiters_are_served_in_order_and_newcomers_do_not_overtake_them() {
         let budget = ResponseBudget::new(8 * MIB);
-        let (mut unread, mut large, mut small) = (budget.reservation(), budget.reservation(), budget.reservation());
-        unread.resize(7 * MIB);
-        assert!(!large.fill(2 * MIB));
+        let (mut unread, mut early, mut late) = (budget.reservation(), budget.reservation(), budget.reservation());
+        unread.resize(8 * MIB);
         {
-            let (mut first, mut second) = (pin!(large.wait()), pin!(small.wait()));
+            let (mut first, mut second) = (pin!(early.wait()), pin!(late.wait()));
             assert!(!is_ready(first.as_mut()) && !is_ready(second.as_mut()) && budget.is_exhausted());
+            unread.resize(7 * MIB);
             assert_eq!(response(&budget).filled, 0);
-            unread.resize(5 * MIB);
             assert!(!is_ready(second.as_mut()));
             assert!(is_ready(first) && is_ready(second));
         }
-        assert!(large.fill(2 * MIB) && small.reserve(MIB) > 0 && !budget.is_exhausted());
+        assert!(early.reserve(MIB) > 0 && late.reserve(MIB) > 0 && !budget.is_exhausted());
+    }
+
+    #[test]
+    fn large_batches_wait_in_order_and_do_not_hold_up_small_responses() {
+        let budget = ResponseBudget::new(64 * MIB);
+        let large = || Some(budget.reservation()).and_then(|mut it| it.fill(MIB).then_some(it));
+        let mut unread = Vec::from_iter(std::iter::from_fn(large));
+        assert_eq!(unread.len(), 48);
+        let mut next = budget.reservation();
+        assert!(!next.reserve_batch(MIB));
+        let mut waiting = pin!(next.wait());
+        assert!(!is_ready(waiting.as_mut()) && budget.is_exhausted());
+        assert!(response(&budget).filled >= SHARE_BYTES_MIN);
+        unread.pop();
+        assert!(large().is_none(), "a newcomer does not overtake");
+        assert!(is_ready(waiting));
     }
 
     #[test]

@@ -9,6 +9,7 @@ use raftsman_replica::{DataWaker, FetchError, FetchRead, Fetched};
 use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
 use super::{Driver, ShareGroupSettings};
+use crate::reserved_read::read_reserved;
 
 /// How often a fetch skips deleted or aborted records and reads again, before other partitions get
 /// their turn.
@@ -193,11 +194,11 @@ impl Driver {
                 isolation: terms.isolation,
                 allows_follower: false,
             };
-            match self.shared.replicas.fetched(self.at, read).await {
-                Ok(fetched) => {
+            match read_reserved(memory, read, |read| self.shared.replicas.fetched(self.at, read)).await {
+                Ok((fetched, fits)) => {
                     #[cfg(test)]
                     BYTES_READ.set(BYTES_READ.get() + fetched.bytes());
-                    let (end, fits) = (fetched.end_for(terms.isolation), memory.fill(fetched.bytes()));
+                    let end = fetched.end_for(terms.isolation);
                     let is_limited = allowed < wanted.max(1) && !read.at_least_one;
                     if !fits || (is_limited && fetched.bytes() == 0 && reading.next < end && !fetched.is_pending) {
                         (reading.log_start, reading.stop) = (fetched.log_start_offset, Some(Stop::Full));

@@ -19,6 +19,8 @@ pub struct ReadData {
     /// The offset after the last batch, where the next read continues. The requested offset if
     /// nothing was read.
     pub next_offset: Offset,
+    /// The size of the first batch, if nothing was read because that batch exceeds the limit.
+    pub oversized_bytes: Option<usize>,
 }
 
 impl ReadData {
@@ -55,6 +57,7 @@ impl ReadState {
             }
             let is_first = self.data.is_empty() && taken == 0;
             if size > self.remaining_bytes && !(is_first && self.at_least_one) {
+                self.data.oversized_bytes = is_first.then_some(size);
                 return (taken, true);
             }
             self.remaining_bytes = self.remaining_bytes.saturating_sub(size);
@@ -146,7 +149,7 @@ impl Log {
         if from < start || from > end {
             return Err(ReadError::OutOfRange { offset: from, start, end });
         }
-        let data = ReadData { chunks: Chunks::new(), next_offset: from };
+        let data = ReadData { chunks: Chunks::new(), next_offset: from, oversized_bytes: None };
         let upto = upto.min(end);
         let is_over = from >= upto || (max_bytes == 0 && !at_least_one);
         Ok(ReadState { data, remaining_bytes: max_bytes, upto, at_least_one, is_over })
@@ -213,6 +216,12 @@ impl Log {
         let mut wanted = reading.remaining_bytes;
         if reading.data.is_empty() && reading.at_least_one {
             wanted = wanted.max(header.size_in_bytes());
+        } else if reading.data.is_empty() && header.size_in_bytes() > wanted {
+            reading.data.oversized_bytes = Some(header.size_in_bytes());
+            // A header that is not plausible is checked below.
+            if offset_is_confirmed && header.size_in_bytes() as u64 <= segment.size - position {
+                return Ok(true);
+            }
         }
         let path = || segment.path(storage);
         let mut check = StoredBatches {

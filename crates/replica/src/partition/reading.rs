@@ -27,6 +27,7 @@ enum Source {
 impl Fetched {
     fn with(mut self, data: ReadData, aborted: AbortedTransactions) -> Fetched {
         (self.chunks, self.next_offset, self.aborted) = (data.chunks, data.next_offset, aborted);
+        self.oversized_bytes = data.oversized_bytes;
         self
     }
 }

@@ -73,6 +73,8 @@ pub struct Fetched {
     /// Whether the records are from the bucket. Such a read ends with its block, so waiting adds
     /// nothing to it.
     pub is_remote: bool,
+    /// The size of the first batch of a local read, if that batch exceeds `max_bytes` and was not read.
+    pub oversized_bytes: Option<usize>,
 }
 
 impl Fetched {

@@ -93,18 +93,19 @@ async fn a_response_shrinks_to_the_free_memory_without_waiting_for_its_minimum()
 
 #[tokio::test]
 async fn a_fetch_waits_until_its_first_batch_fits() {
-    for (free, read_in_vain) in [(0, 0), (40_000, 1)] {
+    for free in [0, 40_000] {
         let sole = SoleBroker::new(&[]);
         let (size, read_before) = (produce(&sole, 100_000).await, BYTES_READ.get());
         let (budget, unread) = (&sole.broker.state.responses, unread(&sole, free));
         let mut waiting = pin!(fetch(&sole, 0));
         assert!(waiting.as_mut().now_or_never().is_none());
         assert_eq!((budget.waits.get(), budget.used()), (1, budget.limit() - free));
-        assert_eq!(BYTES_READ.get() - read_before, read_in_vain * size);
+        assert_eq!(BYTES_READ.get(), read_before, "nothing is read before it is reserved");
         // A consumer that has read everything needs no memory.
         assert_eq!(sole.fetch(1, 1 << 20, 18).now_or_never().map(|data| data.high_watermark), Some(1));
         drop(unread);
         assert_eq!(told(waiting.await).0, [0]);
+        assert_eq!(BYTES_READ.get() - read_before, size);
     }
 }
 

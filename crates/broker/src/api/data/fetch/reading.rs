@@ -14,6 +14,7 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::data::down_conversion;
 use crate::api::fetch_memory::await_memory;
 use crate::api::fetch_sessions::{PartitionNumber, Session, TopicKey};
+use crate::reserved_read::read_reserved;
 
 /// From this version on a request has a limit for the whole answer, and one batch may exceed it
 /// (KIP-74).
@@ -245,11 +246,10 @@ impl Reader<'_> {
             isolation: terms.isolation,
             allows_follower: terms.version >= FOLLOWERS_FROM && is_in_sync(ctx, at),
         };
-        let fetched = fetch_records(&ctx.state.replicas, at, read).await;
-        let mut fetched = fetched.map_err(|error| as_known_in(terms.version, error.error_code()))?;
+        let fetched = read_reserved(self.memory, read, |read| fetch_records(&ctx.state.replicas, at, read)).await;
+        let (mut fetched, fits) = fetched.map_err(|error| as_known_in(terms.version, error.error_code()))?;
         #[cfg(test)]
         crate::share::BYTES_READ.set(crate::share::BYTES_READ.get() + fetched.bytes());
-        let fits = self.memory.fill(fetched.bytes());
         if !fits {
             (fetched.chunks, fetched.next_offset) = (Default::default(), read.fetch_offset);
             fetched.aborted.iter_mut().for_each(Vec::clear);
