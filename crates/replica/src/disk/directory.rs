@@ -51,6 +51,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     pub disk: DiskWatch,
     /// Whether a thread is checking that another disk works while this one hangs.
     pub is_compared: AtomicBool,
+    /// Whether it has failed because it hangs. A shutdown neither touches it nor waits for its threads.
+    pub has_hung: AtomicBool,
     /// Whether it has failed because it hangs, and may still block threads that other directories need.
     pub may_block_threads: AtomicBool,
     pub generation: Generation,
@@ -103,6 +105,7 @@ impl<O: DirectoryOwner> Directory<O> {
             journal_pin: Mutex::default(),
             disk: DiskWatch::new(owner.config().disk_patience),
             is_compared: AtomicBool::new(false),
+            has_hung: AtomicBool::new(false),
             may_block_threads: AtomicBool::new(false),
             generation: Generation::new(generation),
             checkpointed: Mutex::default(),
@@ -141,6 +144,13 @@ impl<O: DirectoryOwner> Directory<O> {
     pub fn has_space(&self, bytes: usize, for_client: bool) -> bool {
         let needed = if for_client { SpaceLevel::Sufficient } else { SpaceLevel::Reserve };
         self.space.before_write(bytes).unwrap_or_else(|| self.check_space_for(bytes)) >= needed
+    }
+
+    /// Whether a file of this size leaves the reserve free. Blocks on the disk.
+    pub fn fits_above_reserve(&self, bytes: u64) -> bool {
+        self.check_space_for(bytes as usize);
+        let space = self.files.file_system().space(&self.path);
+        space.map_or(true, |space| space.free >= self.space.reserve_of(space.total) + bytes)
     }
 
     /// Whether clients' writes were refused at the last check.

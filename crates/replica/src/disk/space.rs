@@ -101,7 +101,7 @@ impl DiskSpace {
                     return self.last_level();
                 }
             };
-            let reserve = self.reserve_bytes.min(space.total / RESERVE_PART);
+            let reserve = self.reserve_of(space.total);
             let margin = (reserve / 10).max((space.total / MARGIN_PART).min(CHECK_EVERY_BYTES));
             if space.free >= reserve + margin + bytes as u64 || !make_room() {
                 break (space, reserve);
@@ -121,6 +121,11 @@ impl DiskSpace {
         self.free_bytes.store(space.free, Ordering::Relaxed);
         self.set_level(level, directory);
         level
+    }
+
+    /// The reserve on a volume of this size.
+    pub fn reserve_of(&self, total_bytes: u64) -> u64 {
+        self.reserve_bytes.min(total_bytes / RESERVE_PART)
     }
 
     fn set_level(&self, level: SpaceLevel, directory: &Path) {

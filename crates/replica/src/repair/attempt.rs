@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 
 use parking_lot::Mutex;
 use raftsman_log::dir::QuarantineKind;
-use raftsman_log::{CopiedRange, LogError, ReadError, SegmentRepair, StorageError};
+use raftsman_log::{CopiedRange, Log, LogError, ReadError, SegmentRepair, StorageError};
 use raftsman_metadata::PartitionImage;
 use raftsman_settings::node;
 use raftsman_types::{BrokerId, LeaderEpoch, Offset};
@@ -146,10 +146,13 @@ impl Attempt<'_> {
         others.sort_by_key(|id| (state.leader != Some(*id), !state.isr.contains(id)));
         for id in others {
             let mut peer = Peer::new(core, id);
-            // Even with nothing missing, the decision to copy the replica again needs the leader's state.
-            let probe = (state.leader == Some(id) && !target.repair.lock().restores_original()).then_some(0..0);
             let mut wanted = target.repair.lock().missing();
-            wanted.extend(probe);
+            // A hand-over, and the decision to copy the replica again, need only the peer's state.
+            let may_succeed = state.leader == Some(core.me()) && state.isr.contains(&id) && !sources.has_handed_over;
+            let may_replace = state.leader == Some(id) && !target.repair.lock().restores_original();
+            if wanted.is_empty() && (may_succeed || may_replace) {
+                wanted.push(0..0);
+            }
             wanted.reverse();
             while let Some(range) = wanted.pop() {
                 let response = match peer.read(self.key.0, range.clone()).await {
@@ -163,7 +166,7 @@ impl Attempt<'_> {
                 sources.intact.retain(|other| *other != id);
                 if response.is_intact {
                     sources.intact.push(id);
-                    if state.leader == Some(core.me()) && state.isr.contains(&id) && !sources.has_handed_over {
+                    if may_succeed && !sources.has_handed_over {
                         sources.has_handed_over = self.manager.hand_over(&target.partition, state, id).await;
                     }
                 }
@@ -193,7 +196,11 @@ impl Attempt<'_> {
         let Some(copy) = copy.filter(|copy| copy.offsets.end > range.start) else { return Ok(None) };
         self.manager.inner.core.findings.fetched_bytes.fetch_add(copy.batches.len() as u64, Ordering::Relaxed);
         let rest = copy.offsets.end..range.end;
-        let is_taken = self.on_disk(target, move |repair| repair.fill(&copy)).await?;
+        let (directory, size) = (Arc::clone(target.partition.directory()), copy.batches.len() as u64);
+        let fill = move |repair: &mut SegmentRepair| {
+            directory.fits_above_reserve(size).then(|| repair.fill(&copy)).transpose()
+        };
+        let is_taken = self.on_disk(target, fill).await?.ok_or_else(|| waiting("the disk is full"))?;
         Ok(Some(rest).filter(|rest| is_taken && !rest.is_empty()))
     }
 
@@ -226,7 +233,7 @@ impl Attempt<'_> {
         let (partition, repair) = (Arc::clone(&target.partition), Arc::clone(&target.repair));
         let (core, size) = (Arc::clone(&self.manager.inner.core), repair.lock().size());
         let swapped = blocking(move || {
-            if !partition.directory().has_space(size as usize, false) {
+            if !partition.directory().fits_above_reserve(size) {
                 return Ok(None);
             }
             let repair = repair.lock();
@@ -235,7 +242,7 @@ impl Attempt<'_> {
         match swapped.await.map_err(|error| self.failed(&target.partition, &error))? {
             Some(true) => Ok(()),
             Some(false) => Err(waiting("the segment has changed")),
-            None => Err(Obstacle::Waiting(format!("it needs {size} bytes of free disk space"))),
+            None => Err(Obstacle::Waiting(format!("it needs {size} bytes of disk space above the reserve"))),
         }
     }
 
@@ -254,7 +261,8 @@ impl Attempt<'_> {
         // Retention, compaction or a truncation may have changed the files meanwhile.
         let may_be_race = matches!(error, LogError::Storage(error) if error.source.kind() == ErrorKind::NotFound || error.is_damage());
         let (core, directory) = (&self.manager.inner.core, partition.directory());
-        let is_offline = partition.with_open_log(|log| log.offline_error().is_some()) == Some(true);
+        let is_gone = |log: &Log| directory.files.file_system().exists(log.directory()).is_ok_and(|exists| !exists);
+        let is_offline = partition.with_open_log(|log| log.offline_error().is_some() || is_gone(log)) == Some(true);
         if is_offline || !may_be_race {
             directory.log_failed(core, error);
         } else if matches!(error, LogError::Storage(error) if error.is_damage()) {

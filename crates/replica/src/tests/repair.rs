@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_log::fs::FileSystem;
+use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::{ConfigResource, MetadataRecord};
 use raftsman_records::{BatchBuilder, Compression};
@@ -39,7 +39,9 @@ fn filled(brokers: i32, settings: &'static [(&str, &str)]) -> Cluster {
         (config.checkpoint_interval, config.cleaner.backoff) = (Duration::from_millis(20), Duration::from_millis(20));
     });
     set(&cluster, "internal.segment.bytes", "1100");
-    (0..=RECORDS).for_each(|offset| drop(cluster.produce(1, Acks::All, &[&value(offset)]).unwrap()));
+    for offset in 0..=RECORDS {
+        cluster.produce(1, Acks::All, &[&value(offset)]).unwrap();
+    }
     cluster
 }
 
@@ -198,7 +200,9 @@ fn truncated_committed_records_stay_in_quarantine_across_a_restart() {
     let mut cluster = filled(2, &[]);
     cluster.stop(2);
     cluster.controller.fence(&[2]);
-    (13..20).for_each(|offset| drop(cluster.produce(1, Acks::All, &[&value(offset)]).unwrap()));
+    for offset in 13..20 {
+        cluster.produce(1, Acks::All, &[&value(offset)]).unwrap();
+    }
     cluster.stop(1);
     cluster.controller.fence(&[1]);
     cluster.controller.elect(2, &[2]);
@@ -301,4 +305,32 @@ fn a_replica_is_copied_again_if_the_leader_has_compacted_the_range_differently()
     await_in_sync(&cluster, 2);
     let read = read_from(&cluster, 2);
     assert!(!read.contains(&value(4)) && read.last() == Some(&value(RECORDS)));
+}
+
+#[test]
+fn a_leader_whose_directory_has_vanished_goes_offline() {
+    let cluster = filled(2, &[]);
+    fs::rename(cluster.path(1).join("orders-0"), cluster.path(1).join("elsewhere")).unwrap();
+    report(&cluster, 1, 5);
+    await_condition("the directory is offline", || cluster.manager(1).offline_directories() == 1);
+}
+
+#[test]
+fn a_repair_that_does_not_fit_leaves_the_reserve_free_and_keeps_handing_over() {
+    let memory = MemoryFs::new();
+    let configure = |config: &mut crate::ReplicaConfig| (config.journal_bytes, config.reserved_bytes) = (0, 10_000);
+    let cluster = Cluster::on(2, 1, [(1, Arc::new(memory.clone()) as _)].into(), configure);
+    for value in ["small", &"x".repeat(500_000)] {
+        cluster.produce(1, Acks::All, &[value]).unwrap();
+    }
+    let file = memory.open(&segment(&cluster, 1, 0), OpenMode::ReadWrite).unwrap();
+    file.write_all_at(b"!", 68).unwrap();
+    memory.set_capacity(Some(800_000));
+    report(&cluster, 1, 0);
+    await_status(&cluster, 1, |status| status.findings[0].message.contains("above the reserve"));
+    cluster.controller.elect(1, &[1, 2]);
+    await_condition("it hands over again", || cluster.controller.partition().leader == Some(BrokerId(2)));
+    assert!(cluster.manager(1).full_directories().is_empty());
+    memory.set_capacity(None);
+    await_repairs(&cluster, 1, 1);
 }
