@@ -192,7 +192,7 @@ impl Degradation {
         threshold_ms: u32,
     ) -> Option<Slowness> {
         let delay_ms = self.brokers.get(&broker)?.series[resource].current(now)?;
-        let peers = self.brokers.iter().filter(|(peer, _)| **peer != broker && !image.is_demoted(peer.broker));
+        let peers = self.brokers.iter().filter(|(peer, _)| **peer != broker);
         let peers = Vec::from_iter(peers.filter_map(|(_, peer)| peer.series[resource].as_peer(now)));
         let has_peers = peers.len() >= MIN_PEERS;
         let peer_delay_ms = upper_median(peers).unwrap_or(0);
@@ -216,6 +216,10 @@ impl Degradation {
         if !is_enabled {
             return image.demotions.keys().copied().map(DegradationEffect::Restore).collect();
         }
+        // A demoted broker that works normally must not keep a slow one from being demoted.
+        let is_in_the_way = slow
+            .iter()
+            .any(|(other, _)| !image.is_demoted(other.broker) && why_not_demotable(image, other.broker).is_some());
         let mut effects = Vec::new();
         for (broker, measurements) in &mut self.brokers {
             let Some(demotion) = image.demotions.get(&broker.broker) else {
@@ -225,7 +229,10 @@ impl Degradation {
             let is_slow = slow.iter().any(|(other, _)| other == broker);
             let quiet_since = measurements.quiet_since.filter(|_| !is_slow).unwrap_or(now);
             measurements.quiet_since = Some(quiet_since);
-            if now.since(quiet_since) >= Duration::from_millis(demotion.quiet_period_ms.into()) {
+            let is_normal = measurements.series.iter().all(|series| series.slow_rounds == 0);
+            if now.since(quiet_since) >= Duration::from_millis(demotion.quiet_period_ms.into())
+                || (is_in_the_way && is_normal)
+            {
                 effects.push(DegradationEffect::Restore(broker.broker));
             }
         }

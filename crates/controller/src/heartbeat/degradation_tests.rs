@@ -111,6 +111,14 @@ fn only_a_broker_that_stays_much_slower_than_its_peers_is_demoted() {
 }
 
 #[test]
+fn a_demoted_broker_that_has_recovered_makes_way_for_a_slow_one() {
+    let log = Cluster::of(3).run(13, |id, ms| when(id == if ms < 5000 { 2 } else { 3 }, disk(300)));
+    let effects = Vec::from_iter(log.iter().filter_map(|line| Some(line.split_once(": ")?.1)));
+    assert_eq!(effects[..2], ["demote 2 disk 10s", "restore 2"]);
+    assert_eq!(effects.last(), Some(&"demote 3 disk 10s"));
+}
+
+#[test]
 fn a_broker_just_below_the_threshold_has_not_recovered() {
     let reports: Reports = |id, ms| when(id == 2, disk(if ms < 5000 { 110 } else { 90 }));
     assert_eq!(Cluster::of(3).run(60, reports), ["3: demote 2 disk 10s"]);

@@ -82,6 +82,7 @@ fn fail_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
     other.advance_generation(core);
     let works = other.generation.stored() > generation && core.now().since(began) < core.config.disk_patience;
     if works && hung.disk.is_hung(core.now()) {
+        hung.has_hung.store(true, Ordering::Release);
         hung.may_block_threads.store(true, Ordering::Release);
         hung.fail(core, &format!("its disk hangs, while the disk of {} responds", other.path.display()));
     }

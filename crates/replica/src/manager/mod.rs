@@ -110,8 +110,11 @@ pub(crate) trait Drivers: Send + Sync {
     /// Stops the cleaner and the tasks. The other threads end with their queues.
     fn stop(&self) {}
 
-    /// Waits until the threads have ended. They must have been stopped before.
-    fn join(&self) {}
+    /// Waits until the threads have ended. They must have been stopped before. Returns false if
+    /// a hung disk blocks one that also works in other directories.
+    fn join(&self) -> bool {
+        true
+    }
 }
 
 /// What [`publish`](ReplicaManager::publish) remembers between calls.

@@ -105,7 +105,10 @@ impl ReplicaManager {
             }
         }
         self.inner.stop_working();
-        self.inner.drivers.join();
+        if !self.inner.drivers.join() {
+            tracing::warn!("a hung disk blocks a background thread, so the next startup will check all logs");
+            return false;
+        }
         self.inner.moves.finish(&self.inner.core, &self.inner.directories);
         let clean = replicas::close(&self.inner);
         self.inner.partitions.write().clear();
