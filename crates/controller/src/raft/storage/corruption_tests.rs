@@ -5,7 +5,8 @@ use openraft::storage::{RaftLogReader, RaftLogStorage, RaftLogStorageExt};
 use openraft::testing::blank_ent;
 use raftsman_types::{BrokerId, DirectoryId};
 
-use super::salvage::set_aside;
+use super::log_store::read_entries;
+use super::salvage::{open_what_is_left, set_aside};
 use super::{OpenError, Storage};
 use crate::raft::types::Vote;
 
@@ -81,6 +82,22 @@ async fn a_corrupt_store_is_complete_or_reported() {
 #[ignore = "long: opens thousands of stores"]
 async fn a_store_that_is_corrupt_at_any_place_is_complete_or_reported() {
     assert_no_silent_loss(1000).await;
+}
+
+#[tokio::test]
+async fn all_entries_are_salvaged_if_the_data_file_is_intact() {
+    let files = written_files().await;
+    for (corrupt, _) in files.iter().filter(|(name, _)| !name.ends_with("db")) {
+        let home = tempfile::tempdir().unwrap();
+        fs::create_dir(home.path().join("store")).unwrap();
+        for (name, mut bytes) in files.clone() {
+            let middle = bytes.len() / 2;
+            bytes[middle] ^= u8::from(name == *corrupt);
+            fs::write(home.path().join(name), bytes).unwrap();
+        }
+        let store = open_what_is_left(&home.path().join("store")).unwrap().expect("the store opens");
+        assert_eq!(read_entries(&store, 0, ENTRIES, usize::MAX).unwrap().len() as u64, ENTRIES, "{corrupt:?}");
+    }
 }
 
 #[tokio::test]

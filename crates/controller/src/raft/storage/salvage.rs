@@ -36,6 +36,20 @@ pub(crate) fn set_aside(path: &Path) -> io::Result<PathBuf> {
     Ok(kept)
 }
 
+/// Opens the store. If that fails, opens a copy of its data file, from which sled rebuilds its other files.
+pub(super) fn open_what_is_left(store: &Path) -> io::Result<Option<SledStore>> {
+    let (opened, copy) = (unless_corrupt(SledStore::open_incomplete(store))?, store.join(SALVAGED));
+    if opened.is_some() || !store.join("db").try_exists()? {
+        return Ok(opened);
+    }
+    if copy.try_exists()? {
+        fs::remove_dir_all(&copy)?;
+    }
+    fs::create_dir(&copy)?;
+    fs::copy(store.join("db"), copy.join("db"))?;
+    unless_corrupt(SledStore::open_incomplete(&copy))
+}
+
 /// Replaces the directory's content with one snapshot of what can still be read: the newest snapshot,
 /// and the entries after it up to the first corrupt one. Returns where the corrupt files are kept.
 ///
@@ -50,7 +64,7 @@ pub(crate) async fn salvage(path: &Path) -> io::Result<PathBuf> {
     let from_snapshot = StateMachine::open(SnapshotDirectory::open(path.join(SNAPSHOTS))?, feed.clone());
     let mut state =
         unless_corrupt(from_snapshot)?.map_or_else(|| StateMachine::open(target.clone(), feed.clone()), Ok)?;
-    if let Some(store) = unless_corrupt(SledStore::open_incomplete(&path.join(STORE)))? {
+    if let Some(store) = open_what_is_left(&path.join(STORE))? {
         for index in state.applied_index().map_or(0, |index| index + 1).. {
             let read = unless_corrupt(read_entries(&store, index, index + 1, usize::MAX))?;
             let Some(entries) = read.filter(|entries| !entries.is_empty()) else { break };
