@@ -23,7 +23,8 @@ use crate::console::answer::Failure;
 use crate::console::login::{self, HasSession};
 use crate::console::query::Query;
 use crate::console::{
-    Shared, admin, brokers, cluster, groups, integrity, links, page, produce, protect, records, schemas, topics, unknown_request,
+    Shared, admin, brokers, cluster, groups, integrity, links, page, produce, protect, records, schemas, topics,
+    unknown_request,
 };
 use crate::health::{self, NodeHandles};
 use crate::proxy::Proxy;

@@ -182,7 +182,6 @@ impl Log {
             // The log was never used: a crash came before its first flush.
             return Ok((create(storage, topic_id, config, now)?, Recovery::default()));
         }
-        let adopted_now = stored_id.is_none();
         let topic_id = adopt_topic_id(&storage, stored_id, topic_id)?;
         let stored_epochs = EpochFile::new(&storage.directory).read(&*storage.fs)?;
         let loader = SegmentLoader {
@@ -211,7 +210,7 @@ impl Log {
         // The reset log has never been flushed either.
         let is_new = log.is_new || (has_none && shutdown != PreviousShutdown::UncleanSynced);
         let mut log = Log { topic_id, config, caps, is_new, ..log };
-        if adopted_now || log.is_new {
+        if stored_id.is_none() || log.is_new {
             log.unsynced_side_files.extend([topic_id_path(&log.storage), cap_path(&log.storage)]);
             log.names_changed = 1;
         }

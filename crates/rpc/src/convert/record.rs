@@ -83,9 +83,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::UnregisterController { controller } => {
             Kind::UnregisterController(pb::ControllerReference { controller: controller.0 })
         }
-        MetadataRecord::RegisterBroker(registration) => {
-            Kind::RegisterBroker(pb::BrokerRegistration::from(&**registration))
-        }
+        MetadataRecord::RegisterBroker(registration) => Kind::RegisterBroker((&**registration).into()),
         MetadataRecord::UnregisterBroker { broker, broker_epoch } => {
             Kind::UnregisterBroker(reference_to_pb(*broker, *broker_epoch))
         }
