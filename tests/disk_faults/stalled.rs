@@ -79,9 +79,8 @@ fn one_hung_disk_of_two_fails_its_directory_and_the_broker_continues() {
     loaded.create_topic("made-meanwhile");
     loaded.tools.wait_until_in_sync("made-meanwhile", 3);
 
-    loaded.cluster.node(1).stop(PATIENCE);
     loaded.disk(1).repair();
-    loaded.cluster.node(1).start();
+    loaded.cluster.node(1).restart();
     println!("a hung disk: a partition waited for {:?} at the most", loaded.finish());
 }
 

@@ -1,8 +1,5 @@
 //! Measures the round-trip time to the other controllers. openraft's speed and the timeouts depend
 //! on it.
-//!
-//! A voter with a slow disk responds to votes and appends as late as a distant one. That matters only
-//! while the majority needs it, and then shows as elections that keep failing.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -22,37 +19,6 @@ const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
 /// How many round trips are kept per controller. The fastest counts, because a busy machine delays
 /// some.
 const KEPT: usize = 4;
-
-/// Elections count as failing after this many terms and this time without a leader.
-const FAILING_AFTER: (u64, Duration) = (2, Duration::from_millis(700));
-/// The first and the longest round trip that is assumed while elections fail.
-const ASSUMED_ROUND_TRIP: (Duration, Duration) = (Duration::from_millis(200), Duration::from_millis(800));
-
-/// Slows Raft down while a majority responds but elects no leader, and until all controllers are back.
-#[derive(Debug, Default)]
-struct ElectionBackoff {
-    round_trip: Duration,
-    /// The term and the time from which failed elections are counted.
-    counted_from: Option<(u64, Instant)>,
-}
-
-impl ElectionBackoff {
-    /// `responding` of `controllers` have responded, including this one.
-    fn note(&mut self, now: Instant, (term, has_leader): (u64, bool), (responding, controllers): (usize, usize)) {
-        if has_leader || 2 * responding <= controllers {
-            self.counted_from = None;
-            if has_leader && responding == controllers {
-                self.round_trip = Duration::ZERO;
-            }
-            return;
-        }
-        let (first_term, since) = *self.counted_from.get_or_insert((term, now));
-        if term >= first_term + FAILING_AFTER.0 && now >= since + FAILING_AFTER.1 {
-            self.round_trip = (2 * self.round_trip).clamp(ASSUMED_ROUND_TRIP.0, ASSUMED_ROUND_TRIP.1);
-            self.counted_from = Some((term, now));
-        }
-    }
-}
 
 /// The round trips to the other controllers by address.
 #[derive(Debug, Default)]
@@ -85,42 +51,26 @@ impl Quorum {
     pub async fn measure_distances(self: Arc<Quorum>, heartbeat: Duration) {
         let mut distances = Distances::default();
         let mut last_pace = 1.0;
-        let (mut backoff, mut metrics) = (ElectionBackoff::default(), self.metrics());
         let (mut pause, longest) = MEASURE_EVERY;
         loop {
             let addresses = self.other_addresses();
             distances.0.retain(|address, _| addresses.contains(address));
             let round_trips = join_all(addresses.iter().map(|address| self.round_trip(address))).await;
-            let term = metrics.borrow().current_term;
-            let election = (term, self.has_elected_leader());
-            let assumed = backoff.round_trip;
-            backoff.note(Instant::now(), election, (round_trips.iter().flatten().count() + 1, addresses.len() + 1));
-            if backoff.round_trip > assumed {
-                tracing::warn!(
-                    "controller elections keep failing, as with a slow disk on a voter: extending Raft's timeouts"
-                );
-            }
             for (address, round_trip) in addresses.iter().zip(round_trips) {
                 distances.note(address, round_trip);
             }
             let farthest = distances.farthest();
-            self.farthest.send_replace(farthest.max(backoff.round_trip));
-            pace::set_pace(pace_for(farthest.max(backoff.round_trip), heartbeat));
+            self.farthest.send_replace(farthest);
             let pace = pace_for(farthest, heartbeat);
+            pace::set_pace(pace);
             // Small changes come from a busy machine and are not logged.
             if (pace >= 2.0) != (last_pace >= 2.0) {
                 tracing::info!("the round-trip time between controllers is {farthest:.0?}: adjusting Raft's timeouts");
             }
             last_pace = pace;
-            sleep(MEASURE_EVERY.0).await;
-            // The loss of the leader and the end of the pause both start the next measurement.
-            let _ = timeout(pause - MEASURE_EVERY.0, metrics.wait_for(|m| m.current_leader.is_none())).await;
+            sleep(pause).await;
             pause = (2 * pause).min(longest);
         }
-    }
-
-    fn has_elected_leader(&self) -> bool {
-        self.metrics().borrow().current_leader.is_some()
     }
 
     /// The addresses of all other controllers that are listed or members.
