@@ -38,7 +38,8 @@ fn flip_bit(replica: &Path, text: &str) {
         let mut bytes = fs::read(&path).expect("the segment can be read");
         let position = bytes.windows(text.len()).position(|it| it == text.as_bytes())?;
         bytes[position] ^= 1;
-        Some(fs::write(&path, bytes).expect("the segment can be written"))
+        fs::write(&path, bytes).expect("the segment can be written");
+        Some(())
     });
     assert_eq!(flipped.count(), 1);
 }

@@ -62,9 +62,10 @@ fn one(scenario: &Scenario, shows: bool) -> bool {
     }
     let report = run(scenario, shows);
     println!("{scenario}");
-    let RunReport { trace_hash, events, faults, acked, read, blocks_read, undeletes, rollbacks, violation } = report;
+    let RunReport { trace_hash, events, faults, acked, read, blocks_read, undeletes, rollbacks, demotions, violation } =
+        report;
     println!(
-        "{events} events, {faults} faults, {acked} records acknowledged, {read} read, {blocks_read} blocks from the bucket, {undeletes} undeletes, {rollbacks} returns with old data, trace {trace_hash:016x}"
+        "{events} events, {faults} faults, {acked} records acknowledged, {read} read, {blocks_read} blocks from the bucket, {undeletes} undeletes, {rollbacks} returns with old data, {demotions} demotions, trace {trace_hash:016x}"
     );
     if let Some(violation) = &violation {
         println!("{violation}");

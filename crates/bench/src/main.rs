@@ -53,7 +53,7 @@ use crate::report::Result;
 /// The name, purpose and function of a benchmark without arguments.
 type Standard = (&'static str, &'static str, fn() -> Result);
 
-const STANDARD: [Standard; 9] = [
+const STANDARD: [Standard; 10] = [
     ("counts", "allocations, copies, thread sleeps and CPU of a Produce, a Fetch and an idle second", counts::run),
     ("startup", "time from the start of a node to its first acknowledged record", startup::run),
     ("temporary", "startup and first use of a three-node test cluster, next to Apache Kafka", temporary::run),

@@ -57,7 +57,7 @@ impl Quorum {
                 // `verify` reports a store that cannot be read.
                 let found = self.describe_and_compare(addresses).await.unwrap_or_default();
                 let own = (self.identity.raft_id(), self.participation());
-                let reason = sentence(own, &membership, &found, &self.address_book.reform_command());
+                let reason = sentence(own, &membership, &found, self.address_book.reform_command());
                 if let Some(reason) = wait_log.due(reason, started.elapsed()) {
                     tracing::warn!("{reason}");
                 }

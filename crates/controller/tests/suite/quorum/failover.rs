@@ -120,14 +120,15 @@ async fn a_controller_that_is_far_behind_gets_a_snapshot() {
     }
     let version = quorum.nodes[active].health().metadata_version;
     assert!(version >= 60);
-    let snapshots =
-        |index: usize| std::fs::read_dir(quorum.nodes[index].metadata_dir().join("snapshots")).unwrap().count();
-    assert_eq!(snapshots(behind), 0);
-    until("the active controller has a snapshot", || snapshots(active) == 1).await;
+    let snapshots = |quorum: &Quorum, index: usize| {
+        let files = std::fs::read_dir(quorum.nodes[index].metadata_dir().join("snapshots")).unwrap();
+        files.flatten().filter(|file| file.path().extension().is_some_and(|it| it == "snapshot")).count()
+    };
+    assert_eq!(snapshots(&quorum, behind), 0);
+    until("the active controller has a snapshot", || snapshots(&quorum, active) == 1).await;
     quorum.start(behind);
     quorum.nodes[behind].until("caught up", |h| h.metadata_version >= version).await;
-    let snapshots = std::fs::read_dir(quorum.nodes[behind].metadata_dir().join("snapshots")).unwrap().count();
-    assert_eq!(snapshots, 1, "it came by snapshot");
+    assert_eq!(snapshots(&quorum, behind), 1, "it came by snapshot");
     // And it goes on from there by the log, also after a restart.
     quorum.nodes[behind].stop();
     quorum.start(behind);

@@ -60,7 +60,9 @@ fn the_only_replica_is_repaired_from_its_backup() {
     await_condition("the backup is made", || tiering.remote().end == 4);
     let replica = tiering.manager(1).partition(AT).unwrap();
     replica.sync_files();
-    crate::tests::repair::corrupt_text(&tiering.path(1).join("orders-0/00000000000000000000.log"), "2222");
+    // The segment may have been rolled after the first record.
+    let segments = [1, 0].map(|base| tiering.path(1).join(format!("orders-0/{base:020}.log")));
+    crate::tests::repair::corrupt_text(segments.iter().find(|path| path.exists()).unwrap(), "2222");
     tiering.fail(Some(""));
     replica.report_corruption(1, "the test says so");
     let status = || tiering.manager(1).repair_status();
