@@ -39,11 +39,11 @@ groups:
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
       - alert: RaftsmanBrokerDemoted
-        expr: max by (broker, resource) (raftsman_broker_demotion_delay_ms) > 0
+        expr: max by (broker, resource) (raftsman_broker_demotion_delay_seconds) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Broker {{ $labels.broker }} is demoted because its {{ $labels.resource }} causes delays of {{ $value }} ms: other brokers lead its partitions, and it has left the ISRs that can spare it"
+          summary: "Broker {{ $labels.broker }} is demoted because its {{ $labels.resource }} causes delays of {{ $value }} s: other brokers lead its partitions, and it has left the ISRs that can spare it"
       - alert: RaftsmanDirectoryFailed
         expr: raftsman_log_directory_offline == 1
         labels: {severity: critical}

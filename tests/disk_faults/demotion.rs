@@ -53,7 +53,7 @@ fn a_node_with_a_slow_disk_is_demoted_hands_over_the_controller_and_returns() {
         let line = output.lines().find(|line| line.starts_with(&format!("Demoted: broker {slow}, because its disk")));
         line.is_some_and(|line| line.ends_with("it leads 0 and is in the ISR of 0")) && output.ends_with("NOT OK\n")
     });
-    let series = format!("raftsman_broker_demotion_delay_ms{{broker=\"{slow}\",resource=\"disk\"}} ");
+    let series = format!("raftsman_broker_demotion_delay_seconds{{broker=\"{slow}\",resource=\"disk\"}} ");
     wait_until("the metric", PATIENCE, || {
         metrics(&loaded).lines().any(|line| line.strip_prefix(&series).is_some_and(|value| value != "0"))
     });

@@ -30,6 +30,7 @@ const REQUESTS: &[ApiKey] = &[
     ApiKey::DescribeConfigs,
     ApiKey::DescribeLogDirs,
     ApiKey::DescribeLinks,
+    ApiKey::DescribeIntegrity,
     ApiKey::ListOffsets,
     ApiKey::Fetch,
     ApiKey::InitProducerId,

@@ -15,7 +15,7 @@ pub(super) fn write(page: &mut Page, controller: &ControllerMeasures) {
     for (broker, slowness) in &cluster.demotions {
         for (resource, name) in [(SlowResource::Disk, "disk"), (SlowResource::Cpu, "cpu")] {
             let delay_ms = slowness.filter(|it| it.resource == resource).map_or(0, |it| it.delay_ms);
-            page.sample(&DEMOTION_DELAY, [broker.0.into(), name.into()], delay_ms);
+            page.sample(&DEMOTION_DELAY, [broker.0.into(), name.into()], f64::from(delay_ms) / 1000.0);
         }
     }
     page.value(&TOPICS, cluster.topics);

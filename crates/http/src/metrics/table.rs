@@ -335,7 +335,7 @@ metrics! {
             "Registered, unfenced brokers. 0 on standby controllers.";
         FENCED_BROKERS = Gauge "kafka_controller_kafkacontroller_fencedbrokercount" []
             "Fenced brokers, such as those that have stopped. 0 on standby controllers.";
-        DEMOTION_DELAY = Gauge "raftsman_broker_demotion_delay_ms" ["broker", "resource"]
+        DEMOTION_DELAY = Gauge "raftsman_broker_demotion_delay_seconds" ["broker", "resource"]
             "The flush time (`disk`) or scheduling delay (`cpu`) for which a broker is demoted, or 0 if it is not. \
              Only the active controller reports it.";
         TOPICS = Gauge "kafka_controller_kafkacontroller_globaltopiccount" []
