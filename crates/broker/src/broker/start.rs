@@ -5,9 +5,9 @@ use std::time::Duration;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::RealFs;
 use raftsman_metadata::{Generations, Listener, LogReport, MetadataDelta, MetadataImage};
+use raftsman_net::NetworkThreads;
 use raftsman_net::listener::{Acceptor, serve_broker};
 use raftsman_net::runtime::{block_on, boxed, current_thread, multi_thread};
-use raftsman_net::{Mechanism, NetworkThreads};
 use raftsman_types::{BrokerEpoch, IncarnationId, Uuid};
 use tokio::runtime::{Handle, Runtime};
 use tokio::sync::watch;
@@ -216,7 +216,7 @@ fn acceptors(
                 state.config.token_key.clone(),
             )));
         }
-        if security.sasl.as_ref().is_some_and(|sasl| sasl.mechanisms().any(|m| matches!(m, Mechanism::Scram(_)))) {
+        if security.sasl.as_ref().is_some_and(|sasl| sasl.has_scram()) {
             security.knows_users = Some(metadata_is_current(state));
         }
         acceptors.push(serve_broker(Acceptor::new(bound.name, bound.listener)?, threads.clone(), grpc, security));

@@ -74,12 +74,16 @@ impl BasicLogins {
         match self.check(&caller, &name, &password).await {
             Ok(()) => Ok(Caller { principal: Principal::User(name.into()), ..caller }),
             Err(wrong @ Rejection::Wrong) => Err(unknown(&wrong.message())),
+            Err(starting @ Rejection::Starting) => {
+                Err(NoLogin { status: 503, error_code: 503, message: starting.message() })
+            }
             Err(too_many) => Err(NoLogin { status: 429, error_code: 429, message: too_many.message() }),
         }
     }
 
     async fn check(&self, caller: &Caller, name: &str, password: &str) -> Result<(), Rejection> {
         let client = (caller.address, Arc::from(name));
+        self.passwords.wait_for_users().await;
         // Read before the check, so that a password that is changed meanwhile is checked again.
         let login = Login { password: password.to_owned(), credential: credential_of(&self.metadata.load(), name) };
         if let Some(outcome) = self.known.lock().recall(&client, &login) {
@@ -121,7 +125,8 @@ impl Known {
     }
 
     fn remember(&mut self, client: Client, login: Login, outcome: Result<(), Rejection>) {
-        if matches!(outcome, Err(Rejection::TooMany { .. })) || client.1.len() + login.password.len() > LOGIN_BYTES_MAX
+        if matches!(outcome, Err(Rejection::TooMany { .. } | Rejection::Starting))
+            || client.1.len() + login.password.len() > LOGIN_BYTES_MAX
         {
             return;
         }

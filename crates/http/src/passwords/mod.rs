@@ -5,16 +5,21 @@ mod attempts;
 mod basic;
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use raftsman_broker::api::BrokerState;
+use raftsman_broker::metadata_is_current;
 use raftsman_metadata::MetadataImage;
 use raftsman_net::SaslServer;
 use raftsman_types::{Caller, ScramCredential, ScramMechanism};
+use tokio::sync::watch;
 
 use self::attempts::Attempts;
 pub(crate) use self::basic::BasicLogins;
+
+/// How long a request to a starting node waits for the metadata that has the users.
+const USERS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A user's SCRAM credentials. A login ends when they change. Passwords for PLAIN change only with
 /// a restart.
@@ -27,6 +32,8 @@ pub(crate) fn credential_of(image: &MetadataImage, user: &str) -> Credential {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rejection {
     Wrong,
+    /// The password may be right, but the node does not know the SCRAM users yet.
+    Starting,
     /// The address has sent too many wrong passwords, and has to wait.
     TooMany {
         seconds: u64,
@@ -37,6 +44,7 @@ impl Rejection {
     pub fn message(self) -> String {
         match self {
             Rejection::Wrong => "invalid user name or password".to_owned(),
+            Rejection::Starting => "the node is starting, and has not loaded its users yet: try again".to_owned(),
             Rejection::TooMany { seconds } => {
                 format!("too many failed authentication attempts from this address: try again in {seconds} s")
             }
@@ -48,17 +56,21 @@ pub(crate) struct Passwords {
     /// The listeners whose users may log in.
     listeners: Vec<Arc<SaslServer>>,
     attempts: Mutex<Attempts>,
+    /// `None` if no listener takes its users from the metadata.
+    knows_users: Option<watch::Receiver<bool>>,
 }
 
 impl Passwords {
     pub fn new(broker: &BrokerState) -> Passwords {
         let with_users = broker.config.listeners.iter().filter_map(|listener| listener.security.sasl.clone());
-        Passwords { listeners: with_users.filter(|it| it.takes_passwords()).collect(), attempts: Mutex::default() }
+        let listeners: Vec<_> = with_users.filter(|it| it.takes_passwords()).collect();
+        let knows_users = listeners.iter().any(|it| it.has_scram()).then(|| metadata_is_current(broker));
+        Passwords { listeners, attempts: Mutex::default(), knows_users }
     }
 
     #[cfg(test)]
     pub fn of(listener: SaslServer) -> Passwords {
-        Passwords { listeners: vec![Arc::new(listener)], attempts: Mutex::default() }
+        Passwords { listeners: vec![Arc::new(listener)], attempts: Mutex::default(), knows_users: None }
     }
 
     /// Whether no listener has users with passwords.
@@ -66,15 +78,43 @@ impl Passwords {
         self.listeners.is_empty()
     }
 
+    /// Call this before reading a [`Credential`].
+    pub async fn wait_for_users(&self) {
+        if let Some(mut knows_users) = self.knows_users.clone() {
+            // `check` reports it if the users are still unknown.
+            let _ = tokio::time::timeout(USERS_TIMEOUT, knows_users.wait_for(|knows| *knows)).await;
+        }
+    }
+
     pub async fn check(&self, caller: &Caller, name: &str, password: &str) -> Result<(), Rejection> {
         let address = caller.address;
         let attempt = self.attempts.lock().begin(address, Instant::now());
         let attempt = attempt.map_err(|wait| Rejection::TooMany { seconds: wait.as_secs() + 1 })?;
         let listener = caller.listener.as_deref().unwrap_or_default();
+        let knows_users = self.knows_users.as_ref().is_none_or(|knows| *knows.borrow());
         if !SaslServer::check_password(&self.listeners, name, password, listener, address).await {
-            return Err(Rejection::Wrong);
+            return Err(if knows_users { Rejection::Wrong } else { Rejection::Starting });
         }
         self.attempts.lock().forgive(&attempt);
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_starting_node_waits_for_its_users_and_calls_no_password_wrong() {
+        let (loaded, knows_users) = watch::channel(false);
+        let passwords = Passwords { knows_users: Some(knows_users), ..Passwords::of(SaslServer::plain(&[("a", "b")])) };
+        assert_eq!(passwords.wait_for_users().now_or_never(), None);
+        assert_eq!(passwords.check(&Caller::NODE, "a", "b").await, Ok(()));
+        assert_eq!(passwords.check(&Caller::NODE, "c", "d").await, Err(Rejection::Starting));
+        loaded.send_replace(true);
+        assert_eq!(passwords.wait_for_users().now_or_never(), Some(()));
+        assert_eq!(passwords.check(&Caller::NODE, "c", "d").await, Err(Rejection::Wrong));
     }
 }

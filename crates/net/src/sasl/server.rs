@@ -109,6 +109,11 @@ impl SaslServer {
         self.mechanisms.iter().map(|(mechanism, _)| *mechanism)
     }
 
+    /// Whether the listener takes users from the metadata.
+    pub fn has_scram(&self) -> bool {
+        self.mechanisms().any(|mechanism| matches!(mechanism, Mechanism::Scram(_)))
+    }
+
     /// Whether [`check_password`](SaslServer::check_password) can succeed.
     pub fn takes_passwords(&self) -> bool {
         self.mechanisms().any(|mechanism| mechanism != Mechanism::OauthBearer)

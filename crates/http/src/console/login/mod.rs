@@ -99,11 +99,15 @@ pub(crate) async fn log_in(
         .and_then(|body| serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body)).ok());
     let NameAndPassword { name, password } =
         given.ok_or_else(|| Failure::bad_request(r#"a login is {"name": "...", "password": "..."}"#))?;
+    logins.passwords.wait_for_users().await;
     // Read before the check, so that a password that is changed meanwhile ends the session.
     let credential = credential_of(&console.metadata.load(), &name);
     match logins.passwords.check(&caller, &name, &password).await {
         Ok(()) => {}
         Err(wrong @ Rejection::Wrong) => return Err(Failure::new(StatusCode::UNAUTHORIZED, wrong.message())),
+        Err(starting @ Rejection::Starting) => {
+            return Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, starting.message()));
+        }
         Err(too_many @ Rejection::TooMany { seconds }) => {
             let failure = Failure::new(StatusCode::TOO_MANY_REQUESTS, too_many.message());
             return Ok(([(RETRY_AFTER, seconds.to_string())], failure).into_response());
