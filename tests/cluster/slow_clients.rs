@@ -157,6 +157,22 @@ fn consumers_that_never_read_hold_up_neither_producers_nor_other_consumers() {
     wait_until("all memory to be released", PATIENCE, || broker.metric(USED) == 0);
 }
 
+/// At this rate, the socket does not become writable within the time that closes a stalled connection.
+#[test]
+fn a_slow_consumer_stays_connected_while_the_budget_is_exhausted() {
+    let broker = Broker::start(1, &[("queued.max.response.bytes", "10000000"), ("message.max.bytes", "20000000")], &[]);
+    broker.produce(0, 12_000_000);
+    let mut consumer = Consumer::start(&broker);
+    wait_until("the response", PATIENCE, || broker.metric(USED) > 0);
+    let _waiting = Consumer::start(&broker);
+    let began = Instant::now();
+    wait_until("the consumer to read 1 MB at 150 kB/s", PATIENCE, || {
+        consumer.read(150 * began.elapsed().as_millis() as usize - consumer.received.len());
+        consumer.received.len() > 1_000_000
+    });
+    assert_eq!(broker.metric("raftsman_network_stalled_connections_total "), 0);
+}
+
 #[test]
 fn many_consumers_of_a_large_batch_stay_within_the_memory_limit() {
     let launcher = ["prlimit", "--core=0", &format!("--data={}", 512 * MIB)];

@@ -8,3 +8,17 @@ pub(crate) fn lower_priority(niceness: i32) {
         tracing::warn!("handshakes run at the same priority as requests: {error}");
     }
 }
+
+/// The bytes in a TCP socket's send buffer that the peer has not acknowledged.
+#[cfg(target_os = "linux")]
+pub(crate) fn unacknowledged_bytes(socket: &tokio::net::TcpStream) -> Option<i32> {
+    const SIOCOUTQ: rustix::ioctl::Opcode = 0x5411;
+    // SAFETY: this request writes one `int`.
+    #[expect(unsafe_code, reason = "there is no safe binding of this call")]
+    unsafe { rustix::ioctl::ioctl(socket, rustix::ioctl::Getter::<SIOCOUTQ, i32>::new()) }.ok()
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn unacknowledged_bytes(_socket: &tokio::net::TcpStream) -> Option<i32> {
+    None
+}

@@ -418,6 +418,9 @@ impl Connection {
                 cx.waker().wake_by_ref();
                 return Poll::Pending;
             }
+            if self.timer.is_elapsed() && !self.output.is_empty() && self.output.has_drained(&mut self.socket) {
+                self.last_progress = Instant::now();
+            }
             let (deadline, end) = self.deadline();
             let now = Instant::now();
             if now >= deadline {

@@ -8,6 +8,7 @@ use raftsman_protocol::Frame;
 use tokio::io::AsyncWrite;
 
 use crate::Reservation;
+use crate::stream::Stream;
 
 /// Pieces in one system call.
 const MAX_SLICES: usize = 64;
@@ -21,11 +22,20 @@ pub(crate) struct Output {
     /// The written bytes of the first chunk, which stay in memory until the whole chunk is written.
     written_of_first: usize,
     memory: Reservation,
+    /// The bytes in the socket's send buffer at the last check since a write.
+    unacknowledged: Option<i32>,
 }
 
 impl Output {
     pub(crate) fn new(memory: Reservation) -> Output {
-        Output { chunks: VecDeque::new(), length: 0, needs_flush: false, written_of_first: 0, memory }
+        Output {
+            chunks: VecDeque::new(),
+            length: 0,
+            needs_flush: false,
+            written_of_first: 0,
+            memory,
+            unacknowledged: None,
+        }
     }
 
     /// Number of unwritten bytes.
@@ -36,6 +46,13 @@ impl Output {
     /// Whether everything has reached the socket.
     pub(crate) fn is_empty(&self) -> bool {
         self.length == 0 && !self.needs_flush
+    }
+
+    /// Whether the client has received bytes since the last check. Writes do not show a slow client's
+    /// progress, because a socket becomes writable only after a third of its buffer has drained.
+    pub(crate) fn has_drained(&mut self, socket: &mut Stream) -> bool {
+        let before = std::mem::replace(&mut self.unacknowledged, socket.unacknowledged_bytes());
+        self.unacknowledged < before
     }
 
     pub(crate) fn push(&mut self, frame: Frame) {
@@ -89,6 +106,7 @@ impl Output {
     }
 
     fn advance(&mut self, mut written: usize) {
+        self.unacknowledged = None;
         self.length -= written;
         while let Some(front) = self.chunks.front_mut() {
             if written < front.len() {

@@ -98,6 +98,10 @@ impl Stream {
         Pin::new(self).poll_read(&mut Context::from_waker(Waker::noop()), &mut ReadBuf::new(&mut [0])).is_pending()
     }
 
+    pub(crate) fn unacknowledged_bytes(&mut self) -> Option<i32> {
+        crate::platform::unacknowledged_bytes(&self.socket().tcp)
+    }
+
     /// Splits a dialled stream, so that two tasks can use it.
     pub(crate) fn into_split(self) -> Halves {
         match self.transport {
