@@ -15,6 +15,7 @@ fn a_promoted_topic_stays_in_the_account_until_the_link_is_deleted() {
     new.promote("--topic invoices");
     wait_until("the group's offset", PATIENCE, || new.committed("orders") == Some(1));
     new.commit("orders", 3);
+    new.wait_for_output("link describe", "Groups in scope: 1 moved");
     destination.tools().delete_topic("invoices");
 
     destination.kill_all_at_once();
@@ -38,12 +39,12 @@ fn a_promoted_topic_stays_in_the_account_until_the_link_is_deleted() {
         ["orders: The source topic has grown", "new: The source topic was created after", "missing here: 2."];
     assert_has(&new.try_run("link promote east").expect_err("the source has grown"), &expected);
     assert_has(&new.failing_health_check(), &expected);
-    new.try_run("link resume east").expect_err("the promotion cannot be cancelled any more");
+    assert_has(&new.run("link resume east"), &["does not make writable topics follow again", "nothing to change"]);
     new.run("link delete east --force --dry-run");
     new.run("link exclude east --topic orders,new");
     new.promote("");
     source.kill_all_at_once();
-    assert_has(&new.try_run("link promote east").expect_err("the source may have grown"), &["unknown"]);
+    assert_has(&new.promote(""), &["Warning: It is unknown whether the source has new records"]);
     assert_has(&new.run("link delete east"), &["unknown", "deleted"]);
 }
 
@@ -78,4 +79,28 @@ fn a_commit_on_a_standby_is_replaced_or_reported() {
     destination.kill_all_at_once();
     destination.start_nodes();
     new.wait_for_output("link describe", "Status: unavailable Lag: unknown Last response: unknown");
+}
+
+#[test]
+fn a_failed_over_topic_blocks_a_promotion_only_if_something_may_be_missing() {
+    let (_source, old) = start(&[]);
+    let (_destination, new) = start(&[]);
+    let topics = ["orders", "invoices"];
+    topics.iter().for_each(|topic| old.write(topic, "a b"));
+    new.follow(&old, "");
+    topics.iter().for_each(|topic| drop(new.wait_for_row(&format!("{topic} 0 following 2"))));
+    let problems = || new.try_run("link promote east --dry-run").expect_err("something may be missing");
+
+    new.run("link failover east --topic invoices");
+    old.write("invoices", "c");
+    assert_has(&problems(), &["invoices: The source topic has grown"]);
+    new.run("link rewind east --topic invoices");
+    new.wait_for_row("invoices 0 following 3");
+
+    new.run("link failover east --topic invoices");
+    old.commit("invoices", 2);
+    assert_has(&problems(), &["offset 2 of the failed-over partition invoices-0"]);
+    new.commit("invoices", 2);
+    new.write("invoices", "d");
+    assert_has(&new.promote(""), &["2 topics of link east can now be written"]);
 }

@@ -42,3 +42,54 @@ fn a_share_group_that_was_tried_on_the_standby_is_a_problem() {
     new.wait_for_output("link describe", "has committed offset 3 here, but only 1");
     assert_has(&new.try_run("link promote east --dry-run").expect_err("the group would skip records"), &["workers"]);
 }
+
+#[test]
+fn neither_a_partial_promotion_nor_a_restart_turns_a_problem_into_a_moved_group() {
+    let (_source, old) = start(&[]);
+    let (mut destination, new) = start(&[]);
+    ["orders", "invoices"].iter().for_each(|topic| old.write(topic, "a b c"));
+    old.commit("orders", 1);
+    new.follow(&old, "");
+    let assert_problem = |expected| {
+        new.wait_for_output("link describe", expected);
+        let printed = new.try_run("link promote east --topic orders --dry-run").expect_err("the group is ahead");
+        assert_has(&printed, &[expected]);
+    };
+    wait_until("the group's offset", PATIENCE, || new.committed("orders") == Some(1));
+    new.commit("orders", 3);
+    assert_problem("offset 3 here, but only 1");
+    new.promote("--topic invoices");
+    assert_problem("offset 3 here, but only 1");
+
+    new.commit("orders", 1);
+    new.wait_for_output("link describe", "Groups in scope: 1 following");
+    new.commit("orders", 3);
+    new.wait_for_output("link describe", "Groups in scope: 1 moved");
+    // The source's offset changes during the first outage only.
+    for _ in 0..2 {
+        destination.kill_all_at_once();
+        old.commit("orders", 2);
+        destination.start_nodes();
+        assert_problem("offset 3 here, but only 2");
+    }
+}
+
+#[test]
+fn a_repeated_promotion_fails_only_for_the_topics_with_late_commits() {
+    let (_source, old) = start(&[]);
+    let (_destination, new) = start(&[]);
+    ["orders", "invoices", "unread"].iter().for_each(|topic| old.write(topic, "a b c"));
+    old.commit("orders", 1);
+    new.follow(&old, "");
+    new.promote("--topic orders,invoices,unread");
+    for topic in ["orders", "invoices"] {
+        old.commit(topic, 2);
+    }
+    for topic in ["orders", "invoices"] {
+        let printed = new.try_run(&format!("link promote east --topic {topic}")).expect_err("the group is behind");
+        assert_has(&printed, &["has reached offset 2"]);
+    }
+    new.promote("--topic unread");
+    new.commit("orders", 2);
+    new.promote("--topic orders");
+}

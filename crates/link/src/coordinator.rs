@@ -45,12 +45,13 @@ pub(crate) async fn advance(running: Arc<RunningLink>) {
 
 /// Copies everything but the records, keeps the link's account, and completes promotions.
 pub(crate) async fn synchronize(running: Arc<RunningLink>) {
-    let mut state = Synchronizer::default();
+    let mut state = None;
     loop {
         let (started, image, mut is_busy) = (Instant::now(), running.host.image(), false);
         if let Some(round) = Round::begin(&running, &image) {
             let used = source_use(&image, round.link);
             running.sync.lock().get_or_insert_with(|| first_status(&round));
+            let state = state.get_or_insert_with(|| Synchronizer::new(round.link));
             state.offsets.observe(&image, round.link);
             if used == SourceUse::None {
                 state.disconnect();
@@ -62,7 +63,8 @@ pub(crate) async fn synchronize(running: Arc<RunningLink>) {
                 record(&running, started, used, outcome);
             }
         } else {
-            (state, *running.sync.lock()) = (Synchronizer::default(), None);
+            state = None;
+            *running.sync.lock() = None;
         }
         pause(&running, &image, is_busy, &running.needs_check).await;
     }

@@ -1,4 +1,4 @@
-//! Reports groups that have advanced in the source after their topic was promoted. The link never
+//! Reports groups that have advanced in the source after their topic became writable. The link never
 //! changes the offsets of a writable topic.
 
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use raftsman_protocol::messages::commit_link_offsets::{
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use raftsman_types::{BrokerId, ErrorCode, TopicId};
 
-use crate::offsets::{CopiedGroups, GROUPS_PER_REQUEST, group_error};
+use crate::offsets::{CopiedGroups, GROUPS_PER_REQUEST, group_error, topic_names};
 use crate::round::Round;
 use crate::rules::{note, reports_of};
 use crate::source::{SourceGroup, SourceOffset};
@@ -22,7 +22,7 @@ pub(crate) struct LateCommits {
     reached: BTreeMap<Str, Vec<LinkedOffset>>,
 }
 
-/// The groups' offsets for promoted topics, up to where copying ended.
+/// The groups' offsets for promoted and cleanly failed-over topics, up to where copying ended.
 pub(crate) fn promoted_offsets(round: &Round<'_>, status: &DescribedLink, groups: &[SourceGroup]) -> Vec<LinkedGroup> {
     let image = round.image;
     // Older brokers cannot compare such offsets.
@@ -31,7 +31,7 @@ pub(crate) fn promoted_offsets(round: &Round<'_>, status: &DescribedLink, groups
     }
     let promoted = |it: &SourceOffset| {
         let id = reports_of(status, &it.topic).and(image.topic_ids.get(&*it.topic))?;
-        let mirror = image.mirrors.get(id).filter(|mirror| mirror.state == LinkState::Promoted)?;
+        let mirror = image.mirrors.get(id).filter(|mirror| mirror.has_switched_cleanly())?;
         let offset = it.offset?.min(mirror.ends.get(it.partition as usize)?.offset);
         let (topic_id, mirror_epoch, partition) = (id.0, mirror.epoch, it.partition);
         Some(LinkedOffset { topic_id, mirror_epoch, partition, offset, ..Default::default() })
@@ -73,9 +73,13 @@ impl LateCommits {
                 let response = host.cluster.commit(broker, request).await;
                 for (index, group) in groups.iter().enumerate() {
                     let id = &group.group_id;
-                    let behind = response.iter().flat_map(|it| &it.kept).find(|it| it.group_id == *id);
-                    match (group_error(&response, index), behind) {
-                        (Ok(ErrorCode::None), Some(behind)) => notes.push(late_commit(round, group, behind)),
+                    let behind: Vec<_> =
+                        response.iter().flat_map(|it| &it.kept).filter(|it| it.group_id == *id).collect();
+                    match (group_error(&response, index), behind.first()) {
+                        (Ok(ErrorCode::None), Some(first)) => {
+                            let topics = topic_names(round.image, &behind);
+                            notes.push(LinkNote { topics, ..late_commit(round, group, first) });
+                        }
                         (Ok(ErrorCode::None), None) => {
                             self.reached.insert(id.clone(), group.offsets.clone());
                         }
@@ -90,8 +94,9 @@ impl LateCommits {
 fn late_commit(round: &Round<'_>, group: &LinkedGroup, behind: &KeptOffset) -> LinkNote {
     let source = group.offsets.iter().find(|it| (it.topic_id, it.partition) == (behind.topic_id, behind.partition));
     let here = if behind.offset < 0 { "has none".to_owned() } else { format!("only {}", behind.offset) };
+    let state = round.image.mirrors.get(&TopicId(behind.topic_id)).map_or("writable", |it| it.state.name());
     let message = format!(
-        "The group has reached offset {} of the promoted partition {}-{} in the source cluster, but {here} here, so \
+        "The group has reached offset {} of the {state} partition {}-{} in the source cluster, but {here} here, so \
          it would process records again. Stop its members in the source cluster, and reset its offsets here with \
          `{} --reset-offsets`. To accept the difference, run `raftsman link exclude {} --group {}`.",
         source.map_or(-1, |it| it.offset),

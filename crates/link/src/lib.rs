@@ -6,7 +6,7 @@
 //! - Each partition's leader copies the records (`leader`, with one `fetcher` for each source broker).
 //! - One broker, the link coordinator, copies topics, settings and group offsets, and advances
 //!   promotions and failovers (`coordinator`, `synchronizer`, `offsets`). It also accounts for every
-//!   source topic and group (`rules::account`). It stores nothing, so any broker can take over.
+//!   source topic and group (`rules::account`). Its durable state is in the metadata, so any broker can take over.
 //!
 //! Reading order: `rules` (pure), `running`, `leader`, `fetcher`, `source`, `coordinator`, `service`.
 

@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use raftsman_metadata::{Link, LinkState, MetadataImage, NoteKind};
+use raftsman_metadata::{Link, LinkState, MetadataImage, NoteKind, features};
 use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::MovedGroupOffset;
 use raftsman_protocol::messages::commit_link_offsets::{
     CommitLinkOffsetsRequest, CommitLinkOffsetsResponse, KeptOffset, LinkedGroup, LinkedOffset, RewoundTopic,
 };
@@ -25,6 +26,10 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(600);
 /// A group that the source no longer lists is remembered for this long, because it may be created again.
 const LOST_GROUP_RETENTION: Duration = Duration::from_secs(24 * 3600);
 pub(crate) const GROUPS_PER_REQUEST: usize = 100;
+/// Bounds the link's record. The next link coordinator reports further moved groups as problems.
+const MAX_MOVED_OFFSETS_BYTES: usize = 512 << 10;
+/// The encoded size of a moved offset, without its group ID.
+const MOVED_OFFSET_BYTES: usize = 40;
 
 type PartitionKey = (Uuid, i32);
 
@@ -68,7 +73,6 @@ pub(crate) struct CopiedGroups {
     /// Whether a group vanished in this round. It may be moving between two source brokers.
     pub has_lost_group: bool,
     pub following: Vec<Str>,
-    pub topics_with_groups_ahead: BTreeSet<TopicId>,
 }
 
 impl CopiedGroups {
@@ -102,7 +106,47 @@ pub(crate) fn group_error(
     Ok(code.map_or(ErrorCode::UnknownServerError, |code| ErrorCode::from_code(*code)))
 }
 
+fn stored_moves(link: &Link) -> impl Iterator<Item = MovedGroupOffset> {
+    link.moved_offsets.iter().map(|it| MovedGroupOffset {
+        group_id: Str::copy_from(&it.group_id),
+        topic_id: it.topic_id.0,
+        partition: it.partition,
+        source_offset: it.source_offset,
+    })
+}
+
 impl OffsetCopier {
+    /// Starts with the groups that earlier link coordinators have seen move.
+    pub fn restore(link: &Link) -> OffsetCopier {
+        let mut copier = OffsetCopier::default();
+        for moved in stored_moves(link) {
+            let key = (moved.topic_id, moved.partition);
+            let group = copier.groups.entry(moved.group_id).or_default();
+            group.source.insert(key, moved.source_offset);
+            group.standings.insert(key, Standing::Moved);
+        }
+        copier
+    }
+
+    /// The offsets of all moved groups without a problem. `None` if the metadata is up to date.
+    pub fn changed_moves(&self, link: &Link) -> Option<Vec<MovedGroupOffset>> {
+        let mut moved = Vec::new();
+        let mut bytes = 0;
+        for (id, group) in &self.groups {
+            if group.standings.values().any(|it| it.is_problem(false)) {
+                continue;
+            }
+            for (&(topic_id, partition), &source_offset) in &group.source {
+                let has_moved = group.standings.get(&(topic_id, partition)) == Some(&Standing::Moved);
+                if has_moved && bytes < MAX_MOVED_OFFSETS_BYTES {
+                    bytes += id.len() + MOVED_OFFSET_BYTES;
+                    moved.push(MovedGroupOffset { group_id: id.clone(), topic_id, partition, source_offset });
+                }
+            }
+        }
+        (moved != Vec::from_iter(stored_moves(link))).then_some(moved)
+    }
+
     /// Called before every round, also before those that do not reach the source.
     pub fn observe(&mut self, image: &MetadataImage, link: &Link) {
         self.restarted.retain(|id, _| image.mirrors.contains_key(id));
@@ -207,6 +251,7 @@ impl OffsetCopier {
                 is_restarted: self.restarted.contains_key(&topic_id),
                 was_promoted: self.restarted.get(&topic_id) == Some(&true),
                 has_group_moved,
+                stores_moves: features::has_link_accounts(image),
                 has_source_changed: last.source.get(&key).is_some_and(|before| *before != offset),
             };
             let replaces_up_to = match evidence.is_replaced() {
@@ -296,7 +341,6 @@ impl GroupCopy {
             let message = "The group is further here than in the source cluster, and keeps its offsets.";
             return notes.push(note(NoteKind::MovedGroup, id, message));
         };
-        copied.topics_with_groups_ahead.extend(ahead.iter().map(|it| TopicId(it.topic_id)));
         let source = self.source.get(&(first.topic_id, first.partition));
         let message = format!(
             "The group has committed offset {} here, but only {} in the source cluster, so it would skip records after \
@@ -306,7 +350,7 @@ impl GroupCopy {
             source.unwrap_or(&-1),
             round.running.name,
         );
-        notes.push(note(NoteKind::GroupAhead, id, &message));
+        notes.push(LinkNote { topics: topic_names(round.image, ahead), ..note(NoteKind::GroupAhead, id, &message) });
     }
 
     /// Unless the group `is_stored`, its members here have prevented all changes.
@@ -316,7 +360,7 @@ impl GroupCopy {
             self.source.insert(*key, *offset);
             if ahead.contains(key) || (!is_stored && evidence.is_restarted && evidence.is_replaced()) {
                 self.standings.insert(*key, evidence.standing());
-            } else if is_stored {
+            } else if is_stored || evidence.before.is_none() {
                 self.standings.insert(*key, Standing::Following);
             }
         }
@@ -330,6 +374,11 @@ impl GroupCopy {
             self.refreshed = Some((Instant::now(), newest_epoch(group)));
         }
     }
+}
+
+pub(crate) fn topic_names(image: &MetadataImage, offsets: &[&KeptOffset]) -> Vec<Str> {
+    let ids = BTreeSet::from_iter(offsets.iter().map(|it| TopicId(it.topic_id)));
+    ids.into_iter().filter_map(|id| image.topic(id)).map(|topic| Str::copy_from(&topic.name)).collect()
 }
 
 fn newest_epoch(group: &LinkedGroup) -> i64 {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_metadata::{CopyFailure, LinkState, Mirror, NoteKind, features};
+use raftsman_metadata::{CopyFailure, Link, LinkState, Mirror, NoteKind, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{LinkSync, MirrorUpdate, UpdatedFailure};
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
@@ -37,6 +37,10 @@ pub(crate) struct Synchronizer {
 }
 
 impl Synchronizer {
+    pub fn new(link: &Link) -> Synchronizer {
+        Synchronizer { offsets: OffsetCopier::restore(link), ..Synchronizer::default() }
+    }
+
     pub fn disconnect(&mut self) {
         self.source = None;
         self.topic_ids.clear();
@@ -81,7 +85,6 @@ impl Synchronizer {
                 reports: [&status, &round.status().await],
                 has_new_topics: latest.mirrors_of(round.link.id).len() != round.image.mirrors_of(round.link.id).len(),
                 has_offsets: groups.is_complete && !groups.has_lost_group,
-                topics_with_groups_ahead: &groups.topics_with_groups_ahead,
             };
             round.send(promotions.decide(&mut notes)).await?;
         }
@@ -99,8 +102,8 @@ impl Synchronizer {
         status: &DescribedLink,
         notes: &mut Vec<LinkNote>,
     ) -> Result<CopiedGroups, String> {
-        let has_offsets = |state: LinkState| state.follows() || state == LinkState::Promoted;
-        if !round.image.mirrors.values().any(|it| it.link_id == round.link.id && has_offsets(it.state)) {
+        let has_offsets = |mirror: &Mirror| mirror.state.follows() || mirror.has_switched_cleanly();
+        if !round.image.mirrors.values().any(|it| it.link_id == round.link.id && has_offsets(it)) {
             return Ok(CopiedGroups { is_complete: true, ..CopiedGroups::default() });
         }
         let groups = source.groups(round.has(|state| state == LinkState::Sealing), notes).await?;
@@ -109,6 +112,10 @@ impl Synchronizer {
         }
         let promoted = promoted_offsets(round, status, &groups);
         let mut copied = self.offsets.copy(round, status, groups, notes).await;
+        if features::has_link_accounts(round.image) {
+            let moved_offsets = self.offsets.changed_moves(round.link);
+            round.send(LinkSync { moved_offsets, ..LinkSync::default() }).await?;
+        }
         self.late_commits.check(round, promoted, &mut copied, notes).await;
         copied.is_complete &= notes.iter().all(|it| it.kind != NoteKind::Unreachable.name());
         Ok(copied)

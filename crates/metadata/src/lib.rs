@@ -35,7 +35,7 @@ pub use entry::{EntryOutcome, MetadataEntry};
 pub use image::{Activation, Ancestry, MetadataPosition};
 pub use image::{BrokerRegistration, BrokerState, Listener, MetadataImage, PartitionImage, RecoveryState, TopicImage};
 pub use image::{DelegationToken, DelegationTokens, DeletedTopic, Generations, KafkaOrigin, ScramUsers, TokenDigest};
-pub use image::{DeletedMirror, Link, LinkSettings, Mirror, MirrorEnd, MirrorOffsets, SourceProperties};
+pub use image::{DeletedMirror, Link, LinkSettings, Mirror, MirrorEnd, MirrorOffsets, MovedOffset, SourceProperties};
 pub use image::{Demotion, SlowResource, Slowness};
 pub use image::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
 pub use link_state::{CopyFailure, LinkAction, LinkState, NoteKind};

@@ -6,7 +6,7 @@
 //! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, `TakeOver`, ACLs, SCRAM credentials, delegation tokens |
 //! | 2 | remote logs, deleted topics |
 //! | 3 | cluster links, mirror topics |
-//! | 4 | demotions, exclusions, promotion IDs, start positions, rewinds, and deleted and grown topics of links; generations of log directories |
+//! | 4 | demotions, exclusions, promotion IDs, start positions, rewinds, moved groups, and deleted, diverged and grown topics of links; generations of log directories |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
@@ -118,12 +118,18 @@ fn partition_level(state: &PartitionImage) -> i16 {
 
 #[rustfmt::skip]
 fn link_level(link: &Link) -> i16 {
-    let Link { id: _, epoch: _, state: _, source_cluster_id: _, owner: _, owner_address: _, settings, grown_topics } = link;
+    let Link {
+        id: _, epoch: _, state: _, source_cluster_id: _, owner: _, owner_address: _, settings, grown_topics,
+        moved_offsets,
+    } = link;
     let LinkSettings {
         bootstrap_servers: _, properties: _, topic_pattern: _, group_pattern: _, skips_schemas: _, copies_acls: _,
         copies_quotas: _, bytes_per_second: _, excluded_topics, excluded_groups,
     } = settings;
-    if !excluded_topics.is_empty() || !excluded_groups.is_empty() || !grown_topics.is_empty() {
+    if !excluded_topics.is_empty() || !excluded_groups.is_empty() {
+        return 4;
+    }
+    if !grown_topics.is_empty() || !moved_offsets.is_empty() {
         return 4;
     }
     3
@@ -133,9 +139,9 @@ fn link_level(link: &Link) -> i16 {
 fn mirror_level(mirror: &Mirror) -> i16 {
     let Mirror {
         link: _, link_id: _, source_topic_id: _, state, epoch: _, failures: _, complete_at: _,
-        accepts_gaps: _, ends, promotion, offsets,
+        accepts_gaps: _, ends, promotion, offsets, may_have_diverged,
     } = mirror;
-    if *promotion != 0 || !offsets.is_empty() || state.is_rewinding() {
+    if *promotion != 0 || !offsets.is_empty() || state.is_rewinding() || *may_have_diverged {
         return 4;
     }
     ends.first().map_or(3, |MirrorEnd { offset: _, source_offset: _, aborted_producers: _ }| 3)

@@ -58,12 +58,7 @@ async fn change(client: &Client, request: AlterLinkRequest, participle: &str) ->
     // The promotion that the user wants to cancel may have finished a moment ago.
     let writable = response.topics.iter().filter(|topic| is_writable(&topic.state)).count();
     if writable > 0 && request.action == LinkAction::Resume.name() {
-        let message =
-            format!("`resume` does not make writable topics follow again, and link {} has {writable}", request.name);
-        if writable == response.topics.len() && !response.is_changed {
-            return Err(Failure::Said(message));
-        }
-        say!("Note: {message}.");
+        say!("Note: `resume` does not make writable topics follow again, and link {} has {writable}.", request.name);
     }
     say!("{}", outcome(&request, &response, participle));
     Ok(())

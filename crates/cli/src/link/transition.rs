@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use raftsman_client::link_status::{
-    DescribedLink, Summary, is_writable, known, messages, notes, problem_notes, problems,
+    DescribedLink, LinkNote, Summary, is_writable, known, messages, notes, problem_notes, problems,
 };
 use raftsman_client::{Client, ClientError};
-use raftsman_metadata::LinkAction;
+use raftsman_metadata::{LinkAction, NoteKind};
 use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{count, say};
@@ -41,19 +41,19 @@ pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Fail
         say!("These topics would become writable once everything is copied. {DRY_RUN}");
         return Ok(());
     }
-    let is_repeated = Summary::of_link(&link).read_only == 0;
-    if !is_repeated {
+    if Summary::of_link(&link).read_only > 0 {
         say!("The promotion continues if you interrupt this command. `raftsman link resume` cancels it.");
     }
     wait(client, arguments, is_writable).await?;
     let link = with_problems_of(find_checked(client, &target.name, topics).await?, topics);
     print_losses(&link, |state| state == "failed-over", "was aborted");
     let mut missing = problem_notes(&link);
-    if link.state == "failed-over" && (topics.is_empty() || link.topics.iter().any(|it| it.state == "failed-over")) {
+    let has_failed_over_topic = link.topics.iter().any(|it| it.state == "failed-over");
+    if link.state == "failed-over" && (topics.is_empty() || has_failed_over_topic) {
         missing.push("The link was failed over, so it is unknown what the source has.".to_owned());
     }
-    // The source may have grown since an earlier promotion.
-    if is_repeated && is_source_unreadable(&link) {
+    // Only the promotion of the whole link verifies a failed-over topic.
+    if has_failed_over_topic && link.state != "promoted" && is_source_unreadable(&link) {
         missing.push("The source cannot be read, so it is unknown whether it has new records.".to_owned());
     }
     fail_on(missing, &format!("the topics of link {} are writable, but something may be missing", link.name))?;
@@ -61,14 +61,27 @@ pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Fail
     Ok(())
 }
 
-/// Drops the problems of other topics. Schemas and the link as a whole concern every topic.
+/// Keeps the problems that concern the promotion of these topics.
 fn with_problems_of(mut link: DescribedLink, topics: &[String]) -> DescribedLink {
-    if !topics.is_empty() {
-        let selected =
-            |subject: &str| topics.iter().map(|it| it.trim()).chain(["", SCHEMAS_TOPIC]).any(|it| it == subject);
-        link.notes.retain(|note| !note.is_problem || selected(&note.subject));
+    if topics.is_empty() {
+        return link;
+    }
+    link.notes.retain(|note| !note.is_problem || concerns(note, topics));
+    // A promotion has verified these topics, so they no longer need their source.
+    if link.topics.iter().all(|topic| topic.state == "promoted") {
+        link.sync_error = None;
+        link.notes.iter_mut().filter(|note| note.kind == "unchecked").for_each(|note| note.is_problem = false);
     }
     link
+}
+
+/// Schemas and the link as a whole concern every topic.
+fn concerns(note: &LinkNote, topics: &[String]) -> bool {
+    let is_selected = |name: &str| topics.iter().any(|topic| topic.trim() == name);
+    if NoteKind::from_name(&note.kind).is_some_and(NoteKind::is_about_group) {
+        return note.topics.iter().any(|topic| is_selected(topic));
+    }
+    note.subject.is_empty() || note.subject == SCHEMAS_TOPIC || is_selected(&note.subject)
 }
 
 /// Whether the last comparison with the source failed as a whole.

@@ -369,6 +369,16 @@ fn a_rewind_ends_a_drill_but_leaves_a_promoted_topic_deleted_and_its_growth_know
 }
 
 #[test]
+fn only_the_failover_of_a_named_topic_is_a_clean_switch() {
+    for topics in [&[][..], &["orders"]] {
+        let world = &mut linked();
+        send(world, request("failover", topics));
+        send(world, request("failover", &["orders"]));
+        assert_eq!(mirror(world).may_have_diverged, topics.is_empty());
+    }
+}
+
+#[test]
 fn exclusions_take_exact_names_and_need_the_feature_level() {
     let world = &mut linked();
     assert!(rejection(world, request("exclude", &["orders"])).contains("read-only mirror topic"));

@@ -2,7 +2,7 @@
 //!
 //! - a mirror topic, whose leaders report its state;
 //! - *released*: promoted or failed over at known offsets, and perhaps deleted here since. A failed-over topic is a
-//!   problem while the link continues, because it may be left from a drill;
+//!   problem while the link continues, unless it has switched cleanly at the source's present end;
 //! - excluded by the operator, with a note;
 //! - a problem, with a note that says so. This is the default for a topic that is none of the above.
 //!
@@ -138,7 +138,7 @@ impl<'a> Account<'a> {
         let grown = notes.iter().filter(|it| it.kind == NoteKind::SourceGrew.name());
         let grown = BTreeSet::from_iter(grown.map(|it| it.subject.clone()));
         notes.extend(self.known_growth.iter().filter(|it| !grown.contains(&it.subject)).cloned());
-        notes.extend(self.failed_over(latest, survey));
+        notes.extend(self.failed_over(latest, survey, ends));
         let message = format!(
             "The topic was deleted here after it became writable. To copy it again, run `raftsman link recopy {} \
              --topic TOPIC`.",
@@ -151,7 +151,7 @@ impl<'a> Account<'a> {
     }
 
     /// The topics that a failover has left behind while the link continues.
-    fn failed_over(&self, latest: &MetadataImage, survey: &Survey) -> Vec<LinkNote> {
+    fn failed_over(&self, latest: &MetadataImage, survey: &Survey, ends: &SourceEnds) -> Vec<LinkNote> {
         let continues = match self.link.state {
             LinkState::Promoting => true,
             LinkState::Following | LinkState::Paused => !self.read_only.is_empty(),
@@ -168,7 +168,11 @@ impl<'a> Account<'a> {
             name = self.name
         );
         let left = survey.topics.values().filter(|it| self.released(it).is_some_and(|it| it.copy.is_failed_over));
-        left.map(|it| note(NoteKind::FailedOver, &it.name, &message)).collect()
+        let noted = |source: &SourceTopic| {
+            let is_problem = !has_all_records(latest, source, ends);
+            LinkNote { is_problem, ..note(NoteKind::FailedOver, &source.name, &message) }
+        };
+        left.map(noted).collect()
     }
 
     /// The growth that the notes report as a problem, and that the metadata lacks.
@@ -220,6 +224,14 @@ impl<'a> Account<'a> {
         let grown = ends.iter().enumerate().map(|(index, end)| end - copied.get(index).unwrap_or(&0));
         (grown.fold(0, |sum: Offset, grown| sum.saturating_add(grown.max(0))), cause)
     }
+}
+
+/// Whether a writable topic has every record of its source, as after a promotion.
+fn has_all_records(image: &MetadataImage, source: &SourceTopic, ends: &SourceEnds) -> bool {
+    let Some(mirror) = image.topic_ids.get(&*source.name).and_then(|id| image.mirrors.get(id)) else { return false };
+    let Some(Ok(source_ends)) = ends.get(&source.name) else { return false };
+    let has_same_ends = mirror.ends.iter().map(|end| &end.offset).eq(source_ends);
+    mirror.has_switched_cleanly() && mirror.has_source(TopicId(source.topic_id)) && has_same_ends
 }
 
 /// The notes for the growth that the link has found earlier, which need no source.

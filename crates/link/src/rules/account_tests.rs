@@ -23,6 +23,7 @@ fn account_of(state: LinkState, name: &'static str, topic_id: Uuid, ends: Result
         owner: Principal::Node,
         owner_address: None,
         settings: LinkSettings::default(),
+        moved_offsets: Vec::new(),
         grown_topics: [("grown".to_owned(), 90)].into_iter().filter(|(topic, _)| topic == name).collect(),
     };
     let mut image = MetadataImage::default();

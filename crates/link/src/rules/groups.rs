@@ -4,7 +4,7 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
     Following,
-    /// Further here, before the link has promoted any topic.
+    /// Further here, but not seen to overtake the source after the link had promoted a topic.
     Ahead,
     /// Further here, because the application has moved to this cluster.
     Moved,
@@ -17,7 +17,7 @@ pub enum Standing {
 /// What the link coordinator knows about one offset of a group in a round.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Evidence {
-    /// `None` if this link coordinator has never compared the offset.
+    /// `None` if this link coordinator has never compared the offset, and the metadata does not list it as moved.
     pub before: Option<Standing>,
     /// Whether the link has promoted a topic, so that applications are expected to run in this cluster.
     pub is_migrating: bool,
@@ -28,6 +28,8 @@ pub struct Evidence {
     /// Whether any offset of the group is [`Standing::Moved`].
     pub has_group_moved: bool,
     pub has_source_changed: bool,
+    /// Whether the metadata version can store moved groups.
+    pub stores_moves: bool,
 }
 
 impl Evidence {
@@ -45,7 +47,11 @@ impl Evidence {
             Some(Standing::LeftOver) => Standing::LeftOver,
             _ if self.is_restarted && (self.is_replaced() || !self.has_group_moved) => Standing::LeftOver,
             _ if self.has_source_changed || self.before == Some(Standing::RunsInBoth) => Standing::RunsInBoth,
-            _ if self.is_migrating => Standing::Moved,
+            _ if !self.is_migrating => Standing::Ahead,
+            // The operator could not accept a problem at such a metadata version.
+            _ if !self.stores_moves => Standing::Moved,
+            Some(Standing::Following | Standing::Moved) => Standing::Moved,
+            None if self.has_group_moved => Standing::Moved,
             _ => Standing::Ahead,
         }
     }
@@ -65,6 +71,21 @@ impl Standing {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_group_has_moved_only_if_it_overtook_the_source_during_a_migration() {
+        let unknown = Evidence { is_migrating: true, stores_moves: true, ..Evidence::default() };
+        for (evidence, expected) in [
+            (unknown, Standing::Ahead),
+            (Evidence { before: Some(Standing::Ahead), ..unknown }, Standing::Ahead),
+            (Evidence { before: Some(Standing::Following), ..unknown }, Standing::Moved),
+            (Evidence { before: Some(Standing::Moved), has_source_changed: true, ..unknown }, Standing::RunsInBoth),
+            (Evidence { has_group_moved: true, ..unknown }, Standing::Moved),
+            (Evidence { stores_moves: false, ..unknown }, Standing::Moved),
+        ] {
+            assert_eq!((evidence.standing(), evidence.is_replaced()), (expected, false), "{evidence:?}");
+        }
+    }
 
     #[test]
     fn a_rewind_during_a_migration_resets_only_groups_that_were_following() {

@@ -27,6 +27,7 @@ pub fn note(kind: NoteKind, subject: &str, message: &str) -> LinkNote {
         subject: Str::copy_from(subject),
         message: Str::copy_from(message),
         is_problem,
+        topics: Vec::new(),
     }
 }
 

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftsman_metadata::{Link, LinkState, MetadataImage, Mirror, NoteKind, TopicImage};
 use raftsman_protocol::messages::alter_link::{LinkSync, MirrorUpdate};
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
-use raftsman_types::TopicId;
 
 use super::account::{Survey, is_about_topic};
 use super::progress::{advanced, are_ready};
@@ -23,7 +22,6 @@ pub struct Promotions<'a> {
     pub has_new_topics: bool,
     /// Whether the offsets of all groups were copied.
     pub has_offsets: bool,
-    pub topics_with_groups_ahead: &'a BTreeSet<TopicId>,
 }
 
 type Member<'a> = (&'a TopicImage, &'a Mirror);
@@ -60,14 +58,14 @@ impl Promotions<'_> {
 
     /// Whether the account has a problem that concerns these topics. Schemas and ACLs concern all topics.
     fn is_blocked(&self, members: &[Member<'_>], notes: &[LinkNote]) -> bool {
-        let names = BTreeSet::from_iter(members.iter().map(|(topic, _)| &*topic.name).chain([SCHEMAS_TOPIC]));
+        let names = BTreeSet::from_iter(members.iter().map(|(topic, _)| &*topic.name));
         let concerns = |it: &LinkNote| {
             self.link.state == LinkState::Promoting
                 || it.subject.is_empty()
-                || (is_about_topic(it) && names.contains(&*it.subject))
+                || (is_about_topic(it) && (it.subject == SCHEMAS_TOPIC || names.contains(&*it.subject)))
+                || it.topics.iter().any(|topic| names.contains(&**topic))
         };
         notes.iter().any(|it| it.is_problem && concerns(it))
-            || members.iter().any(|(topic, _)| self.topics_with_groups_ahead.contains(&topic.id))
     }
 
     /// `None` unless all topics are ready.

@@ -23,6 +23,18 @@ pub struct Link {
     /// The source topics that have grown since the link stopped copying them, with the number of offsets that
     /// were missing when the link found out. A change of this field does not raise the epoch.
     pub grown_topics: BTreeMap<String, i64>,
+    /// A change of this field does not raise the epoch either.
+    pub moved_offsets: Vec<MovedOffset>,
+}
+
+/// A partition in which a group is further here than in the source, because its application has moved here.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MovedOffset {
+    pub group_id: String,
+    pub topic_id: TopicId,
+    pub partition: i32,
+    /// Where the group stopped in the source.
+    pub source_offset: Offset,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -80,6 +92,8 @@ pub struct Mirror {
     pub ends: Vec<MirrorEnd>,
     /// Identifies the `promote` command that named the topic. See [`Link::promotion_of`].
     pub promotion: i64,
+    /// Whether the last failover was of the whole link, as in a drill, or of a copy that did not match its source.
+    pub may_have_diverged: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -152,6 +166,16 @@ impl Link {
 
 impl Mirror {
     pub const ALL_PARTITIONS: i32 = -1;
+
+    /// Whether the topic is writable, and has the source's records up to its `ends`.
+    pub fn has_switched_cleanly(&self) -> bool {
+        let has_aborted = self.ends.iter().any(|end| !end.aborted_producers.is_empty());
+        match self.state {
+            LinkState::Promoted => true,
+            LinkState::FailedOver => !self.may_have_diverged && !has_aborted,
+            _ => false,
+        }
+    }
 
     pub fn failure(&self, partition: i32) -> Option<CopyFailure> {
         self.failures.get(&Mirror::ALL_PARTITIONS).or(self.failures.get(&partition)).copied()

@@ -18,7 +18,7 @@ pub use broker::{BrokerRegistration, BrokerState, Generations, Listener};
 pub use deleted_topic::DeletedTopic;
 pub use demotion::{Demotion, SlowResource, Slowness};
 pub use history::{Activation, Ancestry, MetadataPosition};
-pub use link::{DeletedMirror, Link, LinkSettings, Mirror, MirrorEnd, MirrorOffsets, SourceProperties};
+pub use link::{DeletedMirror, Link, LinkSettings, Mirror, MirrorEnd, MirrorOffsets, MovedOffset, SourceProperties};
 pub use origin::KafkaOrigin;
 pub use partition::{PartitionImage, RecoveryState};
 pub use remote_log::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};

@@ -183,6 +183,8 @@ pub struct LinkSync {
     pub quotas: Vec<SourceQuota>,
     /// Version 0, tag 0.
     pub grown_topics: Vec<GrownTopic>,
+    /// Version 0, tag 1, nullable, default null.
+    pub moved_offsets: Option<Vec<MovedGroupOffset>>,
 }
 
 impl LinkSync {
@@ -196,11 +198,13 @@ impl LinkSync {
             acls: r.nullable_array(true, 8, |r| SourceAcl::decode(r, version))?,
             quotas: r.array(true, 11, |r| SourceQuota::decode(r, version))?,
             grown_topics: Vec::new(),
+            moved_offsets: None,
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 0 => value.grown_topics = r.array(true, 10, |r| GrownTopic::decode(r, version))?,
+                1 => value.moved_offsets = r.nullable_array(true, 30, |r| MovedGroupOffset::decode(r, version))?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -217,9 +221,15 @@ impl LinkSync {
         w.nullable_array(self.acls.as_deref(), true, |w, value| value.encode(w, version))?;
         w.array(&self.quotas, true, |w, value| value.encode(w, version))?;
         let has_grown_topics = !self.grown_topics.is_empty();
-        w.uvarint(u32::from(has_grown_topics));
+        let has_moved_offsets = self.moved_offsets.is_some();
+        w.uvarint(u32::from(has_grown_topics) + u32::from(has_moved_offsets));
         if has_grown_topics {
             w.tagged_field(0, |w| w.array(&self.grown_topics, true, |w, value| value.encode(w, version)))?;
+        }
+        if has_moved_offsets {
+            w.tagged_field(1, |w| {
+                w.nullable_array(self.moved_offsets.as_deref(), true, |w, value| value.encode(w, version))
+            })?;
         }
         Ok(())
     }
@@ -610,6 +620,37 @@ impl GrownTopic {
     fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name, true)?;
         w.i64(self.missing_offsets);
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `AlterLinkRequest`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct MovedGroupOffset {
+    /// Version 0.
+    pub group_id: Str,
+    /// Version 0.
+    pub topic_id: Uuid,
+    /// Version 0.
+    pub partition: i32,
+    /// Version 0.
+    pub source_offset: i64,
+}
+
+impl MovedGroupOffset {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value =
+            Self { group_id: r.string(true)?, topic_id: r.uuid()?, partition: r.i32()?, source_offset: r.i64()? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.string(&self.group_id, true)?;
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i64(self.source_offset);
         w.uvarint(0);
         Ok(())
     }

@@ -286,16 +286,24 @@ pub struct LinkNote {
     pub message: Str,
     /// Version 0, tag 0.
     pub is_problem: bool,
+    /// Version 0, tag 1.
+    pub topics: Vec<Str>,
 }
 
 impl LinkNote {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let mut value =
-            Self { kind: r.string(true)?, subject: r.string(true)?, message: r.string(true)?, is_problem: false };
+        let mut value = Self {
+            kind: r.string(true)?,
+            subject: r.string(true)?,
+            message: r.string(true)?,
+            is_problem: false,
+            topics: Vec::new(),
+        };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 0 => value.is_problem = r.bool()?,
+                1 => value.topics = r.array(true, 1, |r| r.string(true))?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -308,12 +316,16 @@ impl LinkNote {
         w.string(&self.subject, true)?;
         w.string(&self.message, true)?;
         let has_is_problem = self.is_problem;
-        w.uvarint(u32::from(has_is_problem));
+        let has_topics = !self.topics.is_empty();
+        w.uvarint(u32::from(has_is_problem) + u32::from(has_topics));
         if has_is_problem {
             w.tagged_field(0, |w| {
                 w.bool(self.is_problem);
                 Ok(())
             })?;
+        }
+        if has_topics {
+            w.tagged_field(1, |w| w.array(&self.topics, true, |w, value| w.string(value, true)))?;
         }
         Ok(())
     }

@@ -17,6 +17,7 @@ fn set_state(cluster: &Cluster, state: LinkState) {
         failures: [].into(),
         complete_at: WallTime(0),
         accepts_gaps: false,
+        may_have_diverged: false,
         promotion: 0,
         offsets: Vec::new(),
         ends: Vec::new(),

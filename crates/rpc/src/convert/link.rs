@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use raftsman_metadata::{
     CopyFailure, DeletedMirror, Link, LinkSettings, LinkState, MetadataRecord, Mirror, MirrorEnd, MirrorOffsets,
-    SourceProperties,
+    MovedOffset, SourceProperties,
 };
 use raftsman_types::{Principal, TopicId, Uuid, WallTime};
 
@@ -13,24 +13,32 @@ use crate::metadata::record::Record as Kind;
 pub(super) fn link_to_pb(name: &str, link: Option<&Link>) -> Kind {
     let grown = |(name, missing_offsets)| pb::GrownTopic { name, missing_offsets };
     let link = link.cloned().map(
-        |Link { id, epoch, state, source_cluster_id, owner, owner_address, settings, grown_topics }| pb::Link {
-            id: id_bytes(id),
-            epoch,
-            state: state.code().into(),
-            source_cluster_id: source_cluster_id.to_string(),
-            owner: if let Principal::User(user) = owner { Some(user.to_string()) } else { None },
-            owner_address: owner_address.map(|address| address.to_string()),
-            bootstrap_servers: settings.bootstrap_servers,
-            properties: settings.properties.0.into_iter().map(|(key, value)| pb::LinkProperty { key, value }).collect(),
-            topic_pattern: settings.topic_pattern,
-            group_pattern: settings.group_pattern,
-            excluded_topics: settings.excluded_topics,
-            excluded_groups: settings.excluded_groups,
-            skips_schemas: settings.skips_schemas,
-            copies_acls: settings.copies_acls,
-            copies_quotas: settings.copies_quotas,
-            bytes_per_second: settings.bytes_per_second,
-            grown_topics: grown_topics.into_iter().map(grown).collect(),
+        |Link { id, epoch, state, source_cluster_id, owner, owner_address, settings, grown_topics, moved_offsets }| {
+            pb::Link {
+                id: id_bytes(id),
+                epoch,
+                state: state.code().into(),
+                source_cluster_id: source_cluster_id.to_string(),
+                owner: if let Principal::User(user) = owner { Some(user.to_string()) } else { None },
+                owner_address: owner_address.map(|address| address.to_string()),
+                bootstrap_servers: settings.bootstrap_servers,
+                properties: settings
+                    .properties
+                    .0
+                    .into_iter()
+                    .map(|(key, value)| pb::LinkProperty { key, value })
+                    .collect(),
+                topic_pattern: settings.topic_pattern,
+                group_pattern: settings.group_pattern,
+                excluded_topics: settings.excluded_topics,
+                excluded_groups: settings.excluded_groups,
+                skips_schemas: settings.skips_schemas,
+                copies_acls: settings.copies_acls,
+                copies_quotas: settings.copies_quotas,
+                bytes_per_second: settings.bytes_per_second,
+                grown_topics: grown_topics.into_iter().map(grown).collect(),
+                moved_offsets: moved_offsets.into_iter().map(moved_offset_to_pb).collect(),
+            }
         },
     );
     Kind::SetLink(pb::SetLink { name: name.to_owned(), link })
@@ -50,6 +58,7 @@ pub(super) fn link_from_pb(record: &pb::SetLink) -> Result<MetadataRecord, Conve
         owner: link.owner.map_or(Principal::Node, |user| Principal::User(user.into())),
         owner_address: link.owner_address.map(|address| address.parse()).transpose().map_err(malformed)?,
         grown_topics: link.grown_topics.into_iter().map(|it| (it.name, it.missing_offsets)).collect(),
+        moved_offsets: link.moved_offsets.into_iter().map(moved_offset_from_pb).collect::<Result<_, _>>()?,
         settings: LinkSettings {
             bootstrap_servers: link.bootstrap_servers,
             properties,
@@ -64,6 +73,20 @@ pub(super) fn link_from_pb(record: &pb::SetLink) -> Result<MetadataRecord, Conve
         },
     };
     Ok(MetadataRecord::SetLink { name, link: Some(Arc::new(link)) })
+}
+
+fn moved_offset_to_pb(MovedOffset { group_id, topic_id, partition, source_offset }: MovedOffset) -> pb::MovedOffset {
+    pb::MovedOffset { group_id, topic_id: id_bytes(topic_id.0), partition, source_offset }
+}
+
+fn moved_offset_from_pb(moved: pb::MovedOffset) -> Result<MovedOffset, ConvertError> {
+    let topic_id = topic_id("link.moved_offsets.topic_id", &moved.topic_id)?;
+    Ok(MovedOffset {
+        group_id: moved.group_id,
+        topic_id,
+        partition: moved.partition,
+        source_offset: moved.source_offset,
+    })
 }
 
 pub(super) fn mirror_to_pb(topic_id: TopicId, mirror: &Mirror) -> Kind {
@@ -90,6 +113,7 @@ pub(super) fn mirror_to_pb(topic_id: TopicId, mirror: &Mirror) -> Kind {
         complete_ms: mirror.complete_at.0,
         accepts_gaps: mirror.accepts_gaps,
         promotion: mirror.promotion,
+        may_have_diverged: mirror.may_have_diverged,
         offsets: mirror.offsets.iter().map(offsets).collect(),
         ends: mirror.ends.iter().cloned().map(end).collect(),
     })
@@ -114,6 +138,7 @@ pub(super) fn mirror_from_pb(record: &pb::SetMirror) -> Result<MetadataRecord, C
         complete_at: WallTime(record.complete_ms),
         accepts_gaps: record.accepts_gaps,
         promotion: record.promotion,
+        may_have_diverged: record.may_have_diverged,
         offsets: record.offsets.iter().map(offsets).collect(),
         ends: record.ends.iter().cloned().map(end).collect(),
     };

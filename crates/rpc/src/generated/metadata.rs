@@ -557,6 +557,19 @@ pub struct Link {
     pub excluded_groups: ::prost::alloc::string::String,
     #[prost(message, repeated, tag = "30")]
     pub grown_topics: ::prost::alloc::vec::Vec<GrownTopic>,
+    #[prost(message, repeated, tag = "31")]
+    pub moved_offsets: ::prost::alloc::vec::Vec<MovedOffset>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MovedOffset {
+    #[prost(string, tag = "1")]
+    pub group_id: ::prost::alloc::string::String,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub topic_id: ::prost::bytes::Bytes,
+    #[prost(int32, tag = "3")]
+    pub partition: i32,
+    #[prost(int64, tag = "4")]
+    pub source_offset: i64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GrownTopic {
@@ -599,6 +612,8 @@ pub struct SetMirror {
     pub offsets: ::prost::alloc::vec::Vec<MirrorOffsets>,
     #[prost(int64, tag = "11")]
     pub promotion: i64,
+    #[prost(bool, tag = "12")]
+    pub may_have_diverged: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SetDeletedMirror {

@@ -116,6 +116,7 @@ mod tests {
             owner: raftsman_types::Principal::Node,
             owner_address: None,
             grown_topics: Default::default(),
+            moved_offsets: Vec::new(),
             settings: raftsman_metadata::LinkSettings { properties, ..Default::default() },
         };
         let records = [

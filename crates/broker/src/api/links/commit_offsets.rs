@@ -1,7 +1,7 @@
 //! CommitLinkOffsets: stores the source cluster's offsets for groups that this broker coordinates.
 //! The mirror epochs keep a late request from overwriting the offsets of a promoted topic, and
 //! `replaces_up_to` keeps the link from rewinding a group that has moved to this cluster.
-//! Offsets for promoted topics are only compared.
+//! Offsets for writable topics are only compared.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -119,7 +119,7 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
 }
 
 /// Returns the group's error code, and the local offsets that stay although they are ahead, or, in a
-/// promoted topic, behind. `rewound` has the mirror epochs of topics whose other offsets are deleted.
+/// writable topic, behind. `rewound` has the mirror epochs of topics whose other offsets are deleted.
 async fn copy(
     ctx: &Context,
     group: &LinkedGroup,
@@ -130,7 +130,7 @@ async fn copy(
     let state =
         |id: Uuid, epoch: i64| image.mirrors.get(&TopicId(id)).filter(|it| it.epoch == epoch).map(|it| it.state);
     let state_of = |it: &LinkedOffset| state(it.topic_id, it.mirror_epoch);
-    let is_current = |it: &LinkedOffset| state_of(it).is_some_and(|it| it.follows() || it == LinkState::Promoted);
+    let is_current = |it: &LinkedOffset| state_of(it).is_some_and(|it| it.follows() || it.is_writable());
     if !group.offsets.iter().all(is_current)
         || !rewound.iter().all(|(id, epoch)| state(*id, *epoch).is_some_and(LinkState::follows))
     {
@@ -147,7 +147,7 @@ async fn copy(
         let is_unchanged = offset == sent.offset && *metadata == *sent.metadata.as_deref().unwrap_or_default();
         let is_behind = offset.max(0) < sent.offset;
         let local = || KeptOffset { group_id: group.group_id.clone(), has_members: false, topic_id, partition, offset };
-        if state_of(sent) == Some(LinkState::Promoted) {
+        if state_of(sent).is_some_and(LinkState::is_writable) {
             kept.extend(is_behind.then(local));
         } else if offset > sent.offset.max(sent.replaces_up_to) {
             kept.push(local());

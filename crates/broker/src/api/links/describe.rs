@@ -43,9 +43,12 @@ fn hide_unauthorized(ctx: &Context, link: &mut DescribedLink) {
     };
     let hidden_topics: Vec<_> = link.topics.extract_if(.., |topic| !may_describe(&topic.name)).collect();
     let hidden_problems = link.notes.extract_if(.., |note| !is_visible(note)).filter(|note| note.is_problem).count();
+    for note in &mut link.notes {
+        note.topics.retain(|topic| may_describe(topic));
+    }
     let hidden = Summary::of_topics(&hidden_topics);
     if hidden_problems > 0 || hidden.failed > 0 || hidden.is_unavailable {
         let (kind, subject) = (NoteKind::Permission.name().into(), Str::default());
-        link.notes.push(LinkNote { kind, subject, message: HIDDEN.into(), is_problem: true });
+        link.notes.push(LinkNote { kind, subject, message: HIDDEN.into(), is_problem: true, topics: Vec::new() });
     }
 }

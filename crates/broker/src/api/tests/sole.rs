@@ -104,6 +104,7 @@ impl SoleBroker {
             failures: [].into(),
             complete_at: raftsman_types::WallTime(0),
             accepts_gaps: false,
+            may_have_diverged: false,
             promotion: 0,
             offsets: Vec::new(),
             ends: Vec::new(),

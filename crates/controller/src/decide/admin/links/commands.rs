@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use raftsman_metadata::{
     CopyFailure, Link, LinkAction, LinkSettings, LinkState, MetadataRecord, Mirror, Operation, Resource,
-    SourceProperties,
+    SourceProperties, features,
 };
 use raftsman_protocol::messages::alter_link::AlterLinkRequest;
 use raftsman_types::{ErrorCode, Uuid, listed, validate_topic_name};
@@ -67,6 +67,7 @@ pub(super) fn configure(
             owner_address: call.caller.address,
             settings: settings(request),
             grown_topics: existing.map(|link| link.grown_topics.clone()).unwrap_or_default(),
+            moved_offsets: existing.map(|link| link.moved_offsets.clone()).unwrap_or_default(),
         });
     };
     Err(invalid(problem))
@@ -190,6 +191,11 @@ impl LinkChange<'_> {
         }
         mirror.state =
             before.state.after(action).ok_or_else(|| reject(&format!("Its state is {}.", before.state.name())))?;
+        let starts_failover = action == LinkAction::Failover && mirror.state != before.state;
+        if starts_failover && features::has_link_accounts(self.draft.image()) {
+            let was_copy = before.state.follows() || before.state == LinkState::Paused;
+            mirror.may_have_diverged = request.topics.is_empty() || !was_copy || !before.failures.is_empty();
+        }
         if action != LinkAction::Pause {
             mirror.failures.clear();
         }

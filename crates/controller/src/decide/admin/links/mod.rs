@@ -6,6 +6,7 @@ mod change;
 mod commands;
 mod exclude;
 mod growth;
+mod moved_groups;
 mod progress;
 mod promotion;
 mod rewind;
@@ -68,6 +69,7 @@ fn decide(
             change.copy_access(sync, rng);
             if action == LinkAction::Sync {
                 change.apply_updates(sync, rng);
+                change.store_moved_offsets(sync);
             }
             sync.topics.iter().for_each(|topic| change.follow(topic, action == LinkAction::Create, rng));
             change.update_growth(if action == LinkAction::Sync { &sync.grown_topics } else { &[] });

@@ -86,6 +86,7 @@ impl LinkChange<'_> {
             failures: BTreeMap::new(),
             complete_at: self.call.context.wall_time,
             accepts_gaps: false,
+            may_have_diverged: false,
             promotion: 0,
             offsets: Vec::new(),
             ends: Vec::new(),
