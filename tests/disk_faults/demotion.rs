@@ -88,6 +88,23 @@ fn writes_continue_when_a_second_node_stops_or_is_killed() {
     loaded.finish();
 }
 
+/// The remaining majority needs the slow node, whose vote takes longer than Raft's usual timeout.
+#[test]
+fn a_killed_active_controller_is_replaced_beside_a_slow_voter() {
+    let mut loaded = start();
+    loaded.disk(2).add_fault(SLOW_FLUSHES);
+    wait_until_demoted(&loaded, 2, "to flush");
+    loaded.disk(2).add_fault(DiskFault::Slow(DiskCall::Flush, DiskFiles::Metadata, Duration::from_millis(500)));
+    let other = || loaded.tools.active_controller().ok().filter(|id| *id != 2);
+    let killed = wait_until_some("an active controller on another node", PATIENCE, other);
+    loaded.cluster.node(killed).kill();
+    loaded.tools.wait_for_partitions("node 2 to rejoin", TOPIC, |p| p.isr.contains(&2) && !p.isr.contains(&killed));
+    loaded.disk(2).repair();
+    loaded.wait_for_acks();
+    loaded.cluster.node(killed).start();
+    println!("a slow voter: a partition waited for {:?} at the most", loaded.finish());
+}
+
 #[test]
 fn a_node_that_is_short_of_cpu_is_demoted() {
     let mut loaded = start();

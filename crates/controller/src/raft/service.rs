@@ -124,6 +124,9 @@ impl raft_server::Raft for RaftService {
         self.check(request.get_ref().envelope.as_ref())?;
         let request = vote_request_from_pb(request.get_ref()).map_err(|e| malformed(&e))?;
         self.quorum.check_candidate(&request).await.map_err(Status::unavailable)?;
+        if self.quorum.is_superseded(request.vote).await {
+            return Err(Status::cancelled("the candidate has started a later election"));
+        }
         let reply = self.quorum.raft.vote(request).await.map_err(stopped)?;
         Ok(Response::new(vote_reply_to_pb(&reply)))
     }
@@ -177,7 +180,8 @@ impl raft_server::Raft for RaftService {
             self.quorum.leader_suspected.notify_one();
         }
         let last_log_id = self.quorum.last_log_id().as_ref().map(log_id_to_pb);
-        Ok(Response::new(pb::LogPositionReply { last_log_id }))
+        let flush_ms = self.quorum.log.expected_flush_time().as_millis() as u64;
+        Ok(Response::new(pb::LogPositionReply { last_log_id, flush_ms }))
     }
 
     async fn describe_member(

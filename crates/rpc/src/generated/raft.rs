@@ -185,7 +185,7 @@ pub struct Standing {}
 pub struct LogPositionRequest {
     #[prost(message, optional, tag = "1")]
     pub envelope: ::core::option::Option<Envelope>,
-    /// The leader that the sender found dead. The receiver checks that itself before it acts.
+    /// The leader that the sender found dead, or 0. The receiver checks that itself before it acts.
     #[prost(uint64, tag = "2")]
     pub dead_leader: u64,
 }
@@ -193,6 +193,9 @@ pub struct LogPositionRequest {
 pub struct LogPositionReply {
     #[prost(message, optional, tag = "1")]
     pub last_log_id: ::core::option::Option<LogId>,
+    /// How long a flush of the member's store currently takes. 0 from release 0.2.0.
+    #[prost(uint64, tag = "2")]
+    pub flush_ms: u64,
 }
 /// The newest committed entry that a member is known to have had on its disk. Also stored.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -1,4 +1,5 @@
 use std::io;
+use std::ops::Range;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
@@ -11,6 +12,14 @@ type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
 /// The most flushes that may wait. Raft has only a few under way; beyond that the writer waits for
 /// the disk.
 const QUEUE_LIMIT: usize = 1024;
+/// How long a completed flush is taken as the disk's speed.
+const MAX_SAMPLE_AGE: Duration = Duration::from_secs(10);
+
+#[derive(Default)]
+struct FlushTimes {
+    running_since: Option<Instant>,
+    last: Option<Range<Instant>>,
+}
 
 /// The thread that flushes. Everything that is written during a flush shares the next one.
 ///
@@ -19,19 +28,19 @@ const QUEUE_LIMIT: usize = 1024;
 pub(in crate::raft) struct GroupCommit {
     queue: Mutex<Option<SyncSender<Completion>>>,
     thread: Mutex<Option<JoinHandle<()>>>,
-    flushes_since: Arc<Mutex<Option<Instant>>>,
+    times: Arc<Mutex<FlushTimes>>,
 }
 
 impl GroupCommit {
     pub fn start(store: Arc<dyn MetaStore>) -> io::Result<GroupCommit> {
         let (sender, receiver) = sync_channel(QUEUE_LIMIT);
-        let flushes_since = Arc::<Mutex<Option<Instant>>>::default();
-        let noted = Arc::clone(&flushes_since);
+        let times = Arc::<Mutex<FlushTimes>>::default();
+        let noted = Arc::clone(&times);
         let thread = std::thread::Builder::new()
             .name("raft-flush".to_owned())
             .stack_size(256 << 10)
             .spawn(move || run(&*store, &receiver, &noted))?;
-        Ok(GroupCommit { queue: Mutex::new(Some(sender)), thread: Mutex::new(Some(thread)), flushes_since })
+        Ok(GroupCommit { queue: Mutex::new(Some(sender)), thread: Mutex::new(Some(thread)), times })
     }
 
     /// Calls `completion` when everything written so far is on the disk.
@@ -49,8 +58,15 @@ impl GroupCommit {
 
     /// How long the current flush has been running. Zero if there is none.
     pub fn flush_duration(&self) -> Duration {
-        let since = *self.flushes_since.lock().unwrap_or_else(PoisonError::into_inner);
+        let since = self.times.lock().unwrap_or_else(PoisonError::into_inner).running_since;
         since.map_or(Duration::ZERO, |since| since.elapsed())
+    }
+
+    /// The duration of the current flush or of a recent one, whichever is longer.
+    pub fn expected_flush_time(&self) -> Duration {
+        let last = self.times.lock().unwrap_or_else(PoisonError::into_inner).last.clone();
+        let recent = last.filter(|flush| flush.end.elapsed() < MAX_SAMPLE_AGE);
+        recent.map_or(Duration::ZERO, |flush| flush.end - flush.start).max(self.flush_duration())
     }
 
     /// Returns when everything written so far is on the disk.
@@ -76,19 +92,20 @@ impl Drop for GroupCommit {
     }
 }
 
-fn run(store: &dyn MetaStore, queue: &Receiver<Completion>, flushes_since: &Mutex<Option<Instant>>) {
-    let note = |since| *flushes_since.lock().unwrap_or_else(PoisonError::into_inner) = since;
+fn run(store: &dyn MetaStore, queue: &Receiver<Completion>, times: &Mutex<FlushTimes>) {
+    let times = || times.lock().unwrap_or_else(PoisonError::into_inner);
     let mut failure: Option<(io::ErrorKind, String)> = None;
     while let Ok(first) = queue.recv() {
         let group: Vec<Completion> = std::iter::once(first).chain(queue.try_iter().take(QUEUE_LIMIT)).collect();
-        note(Some(Instant::now()));
+        let began = Instant::now();
+        times().running_since = Some(began);
         if failure.is_none()
             && let Err(error) = store.sync()
         {
             tracing::error!(%error, "the metadata store could not be flushed; this controller stops");
             failure = Some((error.kind(), error.to_string()));
         }
-        note(None);
+        *times() = FlushTimes { running_since: None, last: Some(began..Instant::now()) };
         for completion in group {
             completion(match &failure {
                 None => Ok(()),

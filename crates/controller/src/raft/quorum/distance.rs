@@ -48,7 +48,7 @@ fn pace_for(round_trip: Duration, heartbeat: Duration) -> f64 {
 
 impl Quorum {
     /// Measures the distance to the other controllers, and sets the speed of this thread's Raft.
-    pub async fn measure_distances(self: Arc<Quorum>, heartbeat: Duration) {
+    pub async fn measure_distances(self: Arc<Quorum>) {
         let mut distances = Distances::default();
         let mut last_pace = 1.0;
         let (mut pause, longest) = MEASURE_EVERY;
@@ -61,8 +61,8 @@ impl Quorum {
             }
             let farthest = distances.farthest();
             self.farthest.send_replace(farthest);
-            let pace = pace_for(farthest, heartbeat);
-            pace::set_pace(pace);
+            self.update_pace();
+            let pace = pace_for(farthest, self.heartbeat_interval());
             // Small changes come from a busy machine and are not logged.
             if (pace >= 2.0) != (last_pace >= 2.0) {
                 tracing::info!("the round-trip time between controllers is {farthest:.0?}: adjusting Raft's timeouts");
@@ -71,6 +71,15 @@ impl Quorum {
             sleep(pause).await;
             pause = (2 * pause).min(longest);
         }
+    }
+
+    pub(super) fn heartbeat_interval(&self) -> Duration {
+        Duration::from_millis(self.raft.config().heartbeat_interval)
+    }
+
+    pub(super) fn update_pace(&self) {
+        let response_time = *self.farthest.borrow() + self.majority_flush_time();
+        pace::set_pace(pace_for(response_time, self.heartbeat_interval()));
     }
 
     /// The addresses of all other controllers that are listed or members.

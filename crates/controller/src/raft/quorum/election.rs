@@ -29,7 +29,7 @@ use tokio::time::{Instant, timeout};
 use super::Quorum;
 use crate::raft::network::peers::{Dial, dial};
 use crate::raft::types::convert::log_id_from_pb;
-use crate::raft::types::{LogId, Metrics, QuorumNode, RaftId};
+use crate::raft::types::{Metrics, QuorumNode, RaftId};
 
 /// How long members may take to report the length of their logs.
 const POSITION_TIMEOUT: Duration = Duration::from_millis(40);
@@ -39,6 +39,8 @@ const POSITION_TIMEOUT: Duration = Duration::from_millis(40);
 const REPEAT: Duration = Duration::from_millis(12);
 /// How long the other members wait for the best one before they compare logs again.
 const BEST_MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
+/// How many flushes a voter may need before it grants a vote, including those that it has already queued.
+const FLUSHES_PER_ELECTION: u32 = 4;
 /// After this time the election is left to Raft's own timers.
 const GIVE_UP: Duration = Duration::from_secs(5);
 /// The pause before the broken stream of a live leader is opened again.
@@ -186,7 +188,7 @@ impl Quorum {
                     self.is_replaced(dead, POSITION_TIMEOUT).await;
                 }
                 Role::Wait if is_first => {
-                    self.elect().await;
+                    self.elect_unless_replaced(dead).await;
                     is_first = false;
                     self.is_replaced(dead, round_timeout).await;
                 }
@@ -196,6 +198,7 @@ impl Quorum {
                 Role::Lead => {
                     is_first = false;
                     self.elect_until_replaced(dead, &mut repeat).await;
+                    self.is_replaced(dead, FLUSHES_PER_ELECTION * self.majority_flush_time()).await;
                 }
             }
             position_timeout = (position_timeout * 2).min(round_timeout);
@@ -209,13 +212,15 @@ impl Quorum {
         if membership.voter_ids().all(|id| id != metrics.id) {
             return Role::Watch;
         }
-        let survivors = self.positions(dead, &metrics, position_timeout).await;
+        let survivors = self.positions(Some(dead), &metrics, position_timeout).await;
+        self.adapt_to_flush_times(&metrics, &survivors);
         let alive: BTreeSet<RaftId> = survivors.iter().map(|(id, _)| *id).chain([metrics.id]).collect();
         let configurations = membership.get_joint_config();
         let majority_lives = configurations.iter().all(|set| set.intersection(&alive).count() > set.len() / 2);
         let own_last = self.last_log_id();
         let own = (own_last, Reverse(metrics.id));
-        let is_best = survivors.iter().all(|(id, last)| own > (*last, Reverse(*id)));
+        let is_best =
+            survivors.iter().all(|(id, it)| own > (it.last_log_id.as_ref().map(log_id_from_pb), Reverse(*id)));
         tracing::debug!(
             dead,
             ?own_last,
@@ -240,7 +245,7 @@ impl Quorum {
         let deadline = Instant::now() + round_timeout;
         loop {
             let (term, called) = (self.metrics().borrow().current_term, Instant::now());
-            self.elect().await;
+            self.elect_unless_replaced(dead).await;
             let mut metrics = self.metrics();
             let has_voted = timeout(round_timeout, metrics.wait_for(|m| m.current_term > term)).await.is_ok();
             tracing::debug!(has_voted, in_ms = called.elapsed().as_millis(), "started an election");
@@ -252,6 +257,15 @@ impl Quorum {
         }
     }
 
+    /// Asks Raft itself, because its metrics show a new leader only after that leader's vote is flushed.
+    async fn elect_unless_replaced(&self, dead: RaftId) {
+        let vote = self.raft.with_raft_state(|state| *state.vote_ref()).await;
+        let is_replaced = vote.is_ok_and(|vote| vote.committed && vote.leader_id.node_id != dead);
+        if !is_replaced {
+            self.elect().await;
+        }
+    }
+
     /// Whether another member leads within the time.
     async fn is_replaced(&self, dead: RaftId, limit: Duration) -> bool {
         let mut metrics = self.metrics();
@@ -260,9 +274,15 @@ impl Quorum {
     }
 
     /// The log positions of the other voters that answer in time.
-    async fn positions(&self, dead: RaftId, metrics: &Metrics, limit: Duration) -> Vec<(RaftId, Option<LogId>)> {
+    pub(super) async fn positions(
+        &self,
+        dead: Option<RaftId>,
+        metrics: &Metrics,
+        limit: Duration,
+    ) -> Vec<(RaftId, pb::LogPositionReply)> {
         let membership = metrics.membership_config.membership();
-        let voters: BTreeSet<RaftId> = membership.voter_ids().filter(|id| *id != dead && *id != metrics.id).collect();
+        let voters: BTreeSet<RaftId> =
+            membership.voter_ids().filter(|id| Some(*id) != dead && *id != metrics.id).collect();
         let asked: FuturesUnordered<_> = voters
             .into_iter()
             .filter_map(|id| Some((id, membership.get_node(&id)?)))
@@ -276,13 +296,13 @@ impl Quorum {
 
     /// The log position of one voter. A cached connection may lead to a process that has restarted
     /// since; then the second attempt opens a new one. The voter may also have another address.
-    async fn position(&self, id: RaftId, node: &QuorumNode, dead: RaftId) -> Option<Option<LogId>> {
+    async fn position(&self, id: RaftId, node: &QuorumNode, dead: Option<RaftId>) -> Option<pb::LogPositionReply> {
         for attempt in 0..2 * self.address_book.addresses_of(node).len() {
             let address = self.address_book.address_of(node);
             let mut client = self.peers.client(&address).ok()?;
-            let request = pb::LogPositionRequest { envelope: Some(self.envelope(id)), dead_leader: dead };
+            let request = pb::LogPositionRequest { envelope: Some(self.envelope(id)), dead_leader: dead.unwrap_or(0) };
             if let Ok(reply) = client.log_position(request).await {
-                return Some(reply.into_inner().last_log_id.as_ref().map(log_id_from_pb));
+                return Some(reply.into_inner());
             }
             if attempt % 2 == 1 {
                 self.address_book.mark_missed(node, &address);

@@ -1,8 +1,8 @@
 //! The running Raft of this controller: proposals, and the state that it reports.
 //!
 //! `election` replaces a dead leader quickly, `distance` adapts the timings to controllers that are
-//! far apart, and `description` asks other controllers about themselves. `verification` detects
-//! a metadata directory that cannot be trusted, with the rules of `history` and `participation`.
+//! far apart, and `slow_voters` to slow disks. `description` asks other controllers about themselves.
+//! `verification` detects an untrustworthy metadata directory, with the rules of `history` and `participation`.
 
 pub(super) mod catch_up;
 pub(super) mod description;
@@ -13,6 +13,7 @@ pub(super) mod measures;
 pub(super) mod participation;
 #[cfg(test)]
 mod participation_tests;
+mod slow_voters;
 mod verification;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +34,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 use self::catch_up::CatchUp;
+use self::slow_voters::SlowVoters;
 use self::verification::Verification;
 use crate::config::{ControllerConfig, RaftTimings};
 use crate::raft::network::NetworkFactory;
@@ -85,6 +87,7 @@ pub(crate) struct Quorum {
     pub(super) leader_suspected: Notify,
     /// The longest round trip to another controller.
     farthest: watch::Sender<Duration>,
+    slow_voters: SlowVoters,
     /// Why this controller stops for good.
     failure: watch::Sender<Option<String>>,
     /// Whether a flush of the store is stuck.
@@ -186,6 +189,7 @@ impl Quorum {
             in_other_clusters: Mutex::default(),
             leader_suspected: Notify::new(),
             farthest: watch::Sender::new(Duration::ZERO),
+            slow_voters: SlowVoters::default(),
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),
             // Twice the time in which the other controllers call no election, so that one slow disk
@@ -372,7 +376,7 @@ impl Quorum {
     pub async fn watch_store(self: Arc<Quorum>) {
         loop {
             let waited = self.log.flush_duration();
-            let stalled = waited > self.quorum_silence;
+            let stalled = waited > self.quorum_silence + self.majority_flush_time();
             let changed = self.stalled.send_if_modified(|before| std::mem::replace(before, stalled) != stalled);
             match (changed, stalled) {
                 (false, _) => {}

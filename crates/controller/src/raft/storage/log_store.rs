@@ -12,6 +12,7 @@ use raftsman_rpc::raft as pb;
 use super::snapshot_file::SnapshotProgress;
 use crate::raft::kv::{GroupCommit, MetaStore, Write, corruption, crc32c, seal, seal_chunks, unseal, unseal_chunk};
 use crate::raft::types::convert::{entry_from_pb, entry_to_pb, log_id_from_pb, log_id_to_pb, vote_from_pb, vote_to_pb};
+use crate::raft::types::pace::Pause;
 use crate::raft::types::{Entry, LogId, StorageError, StorageIOError, TypeConfig, Vote};
 
 const VOTE: &[u8] = b"mvote";
@@ -256,6 +257,17 @@ impl LogStore {
         self.commit.flush_duration()
     }
 
+    pub fn expected_flush_time(&self) -> Duration {
+        self.commit.expected_flush_time()
+    }
+
+    /// Raft receives no messages during a flush, so its clock stands still. Otherwise a voter with a
+    /// slow disk would start another election after storing each vote.
+    async fn flush(&self) -> io::Result<()> {
+        let _pause = Pause::begin();
+        self.commit.flushed().await
+    }
+
     /// Whether no vote and no entry was ever stored.
     pub fn is_pristine(&self) -> io::Result<bool> {
         let log = self.state()?;
@@ -302,7 +314,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
         self.store.write(vec![Self::put(VOTE, &vote_to_pb(vote))]).map_err(|e| StorageIOError::write_vote(&e))?;
-        Ok(self.commit.flushed().await.map_err(|e| StorageIOError::write_vote(&e))?)
+        Ok(self.flush().await.map_err(|e| StorageIOError::write_vote(&e))?)
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
@@ -334,7 +346,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I::IntoIter: OptionalSend,
     {
         write_entries(&*self.store, entries.into_iter()).map_err(|e| StorageIOError::write_logs(&e))?;
-        self.commit.flush(move |result| callback.log_io_completed(result));
+        // openraft waits for the callback before it does anything else.
+        callback.log_io_completed(self.flush().await);
         Ok(())
     }
 
@@ -342,7 +355,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let removals =
             self.remove_keys(&log_key(log_id.index, 0), &[b'l' + 1]).map_err(|e| StorageIOError::write_logs(&e))?;
         self.store.write(removals).map_err(|e| StorageIOError::write_logs(&e))?;
-        Ok(self.commit.flushed().await.map_err(|e| StorageIOError::write_logs(&e))?)
+        Ok(self.flush().await.map_err(|e| StorageIOError::write_logs(&e))?)
     }
 
     async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
@@ -353,6 +366,6 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             self.remove_keys(b"l", &log_key_after(log_id.index)).map_err(|e| StorageIOError::write_logs(&e))?;
         batch.push(Self::put(PURGED, &log_id_to_pb(&log_id)));
         self.store.write(batch).map_err(|e| StorageIOError::write_logs(&e))?;
-        Ok(self.commit.flushed().await.map_err(|e| StorageIOError::write_logs(&e))?)
+        Ok(self.flush().await.map_err(|e| StorageIOError::write_logs(&e))?)
     }
 }

@@ -4,7 +4,7 @@
 //! each append. So controllers that are further apart could never commit anything. To avoid that,
 //! openraft's clock is slowed down by a factor, the pace, that depends on the distance. At pace 3,
 //! openraft's 100 ms take 300 ms. Controllers that are close to each other have pace 1, which is
-//! real time.
+//! real time. A slow disk that the majority depends on raises the pace, too.
 //!
 //! The pace applies to the current thread. Raft has its own.
 
@@ -22,7 +22,7 @@ static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 const BEFORE_ORIGIN: Duration = Duration::from_secs(1 << 30);
 
 thread_local! {
-    static CLOCK: Cell<Clock> = const { Cell::new(Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO }) };
+    static CLOCK: Cell<Clock> = const { Cell::new(Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO, is_paused: false }) };
 }
 
 /// A clock that showed `paced` at the time `real`, both since the origin, and runs at `pace` from
@@ -32,18 +32,43 @@ struct Clock {
     pace: f64,
     paced: Duration,
     real: Duration,
+    is_paused: bool,
 }
 
 impl Clock {
     fn at(self, real: Duration) -> Duration {
+        if self.is_paused {
+            return self.paced;
+        }
         self.paced + real.saturating_sub(self.real).div_f64(self.pace)
+    }
+
+    /// This thread's clock, with the present as its reference point.
+    fn current() -> Clock {
+        let real = ORIGIN.elapsed();
+        Clock { paced: CLOCK.get().at(real), real, ..CLOCK.get() }
+    }
+}
+
+/// Stops this thread's clock until it is dropped.
+pub(in crate::raft) struct Pause(());
+
+impl Pause {
+    pub fn begin() -> Pause {
+        CLOCK.set(Clock { is_paused: true, ..Clock::current() });
+        Pause(())
+    }
+}
+
+impl Drop for Pause {
+    fn drop(&mut self) {
+        CLOCK.set(Clock { is_paused: false, ..Clock::current() });
     }
 }
 
 /// Sets this thread's pace: how much real time one unit of openraft's time takes.
 pub(in crate::raft) fn set_pace(pace: f64) {
-    let real = ORIGIN.elapsed();
-    CLOCK.set(Clock { pace, paced: CLOCK.get().at(real), real });
+    CLOCK.set(Clock { pace, ..Clock::current() });
 }
 
 /// The real time that a duration of openraft takes now.
@@ -157,9 +182,10 @@ mod tests {
     #[test]
     fn a_slower_clock_goes_on_from_where_it_was() {
         let ms = Duration::from_millis;
-        let clock = Clock { pace: 1.0, paced: ms(0), real: ms(0) };
+        let clock = Clock { pace: 1.0, paced: ms(0), real: ms(0), is_paused: false };
         assert_eq!(clock.at(ms(300)), ms(300));
-        let slower = Clock { pace: 4.0, paced: clock.at(ms(300)), real: ms(300) };
+        let slower = Clock { pace: 4.0, paced: clock.at(ms(300)), real: ms(300), ..clock };
+        assert_eq!(Clock { is_paused: true, ..slower }.at(ms(700)), ms(300));
         assert_eq!(slower.at(ms(300)), ms(300));
         assert_eq!(slower.at(ms(700)), ms(400));
         assert_eq!(slower.at(ms(200)), ms(300), "it never goes back");
