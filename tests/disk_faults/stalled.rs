@@ -62,8 +62,19 @@ fn a_stalled_metadata_log_of_the_active_controller_does_not_block_the_quorum() {
 }
 
 #[test]
-fn one_hung_disk_of_two_fails_its_directory_and_the_broker_continues() {
+fn a_hung_flush_on_one_of_two_disks_fails_only_its_directory() {
+    hang_one_of_two_disks(DiskCall::Flush, "flushed");
+}
+
+/// With `written`, the threads that all directories share write to the segments themselves.
+#[test]
+fn a_hung_write_on_one_of_two_disks_fails_only_its_directory() {
+    hang_one_of_two_disks(DiskCall::Write, "written");
+}
+
+fn hang_one_of_two_disks(call: DiskCall, durability: &str) {
     let mut loaded = LoadedCluster::start(|cluster| {
+        cluster.nodes.iter_mut().for_each(|node| node.set("log.durability", durability));
         let node = cluster.node(1);
         let [good, hung] = ["good", "hung"].map(|name| node.directory().join(name).display().to_string());
         node.set("log.dirs", &format!("{good},{hung}"));
@@ -71,7 +82,7 @@ fn one_hung_disk_of_two_fails_its_directory_and_the_broker_continues() {
     let good = loaded.cluster.node(1).directory().join("good");
     let is_on_good_disk = |partition: i32| good.join(format!("{TOPIC}-{partition}")).exists();
     assert!((0..3).any(is_on_good_disk) && !(0..3).all(is_on_good_disk));
-    loaded.disk(1).add_fault(DiskFault::Stalled(DiskCall::Flush, DiskFiles::Under("hung")));
+    loaded.disk(1).add_fault(DiskFault::Stalled(call, DiskFiles::Under("hung")));
     loaded.cluster.node(1).wait_for_line(&["the log directory is offline", "its disk hangs", "hung"]);
     let is_as_expected = |p: &PartitionMetadata| p.isr.contains(&1) == is_on_good_disk(p.index);
     loaded.tools.wait_for_partitions("the replicas on the good disk to be in sync", TOPIC, is_as_expected);
@@ -79,8 +90,9 @@ fn one_hung_disk_of_two_fails_its_directory_and_the_broker_continues() {
     loaded.create_topic("made-meanwhile");
     loaded.tools.wait_until_in_sync("made-meanwhile", 3);
 
+    assert!(loaded.cluster.node(1).stop(PATIENCE).is_some(), "a shutdown does not wait for the hung disk");
     loaded.disk(1).repair();
-    loaded.cluster.node(1).restart();
+    loaded.cluster.node(1).start();
     println!("a hung disk: a partition waited for {:?} at the most", loaded.finish());
 }
 

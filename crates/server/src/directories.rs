@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use raftsman_controller::METADATA_FOLDERS;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
-use raftsman_log::fs::{BoundedFs, RealFs};
+use raftsman_log::fs::{BoundedFs, FileSystem, IsolatedFs, RealFs};
 use raftsman_log::{LogError, OpenFiles};
 use raftsman_types::{BrokerId, DirectoryId, Uuid};
 
@@ -143,7 +143,12 @@ impl Directories {
         let files = Arc::new(OpenFiles::new(open_log_files(Machine::detect())));
         let alone = metadata_log_dir.filter(|path| !log_dirs.iter().any(|other| other == path));
         for path in log_dirs.iter().map(PathBuf::as_path).chain(alone) {
-            match directories.prepare_one(path, &files, &mut random) {
+            // Each directory needs its own `RealFs`, because it may be on another file system.
+            let mut fs: Arc<dyn FileSystem> = Arc::new(RealFs::new());
+            if log_dirs.len() > 1 {
+                fs = Arc::new(IsolatedFs::new(fs));
+            }
+            match directories.prepare_one(path, BoundedFs::new(fs, Arc::clone(&files)), &mut random) {
                 Ok((locked, properties)) => {
                     directories.formatted.push((path.to_owned(), properties));
                     directories.is_case_insensitive |= locked.is_case_insensitive();
@@ -170,7 +175,7 @@ impl Directories {
     fn prepare_one(
         &mut self,
         path: &Path,
-        files: &Arc<OpenFiles>,
+        fs: BoundedFs,
         random: &mut impl FnMut() -> [u8; 16],
     ) -> Result<(LogDirectory, MetaProperties), DirectoriesError> {
         let unusable = |error| match error {
@@ -178,9 +183,6 @@ impl Directories {
             DirectoryError::Log(reason @ LogError::MalformedFile { .. }) => DirectoriesError::Damaged { reason },
             error => DirectoriesError::Unusable { path: path.to_owned(), error },
         };
-        // All directories share the limit of open files, but each needs its own `RealFs`, because
-        // it may be on another file system.
-        let fs = BoundedFs::new(Arc::new(RealFs::new()), Arc::clone(files));
         let directory = LogDirectory::open(Arc::new(fs), path).map_err(unusable)?;
         let found = directory.read_meta_properties();
         let any_partition = directory.any_partition().map_err(unusable)?;

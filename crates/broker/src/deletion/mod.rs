@@ -132,8 +132,7 @@ async fn store_changes(state: &Arc<BrokerState>) {
 
 /// Writes the position and the suspensions to the log directories that are online. Blocks.
 pub(crate) fn store(state: &BrokerState) -> Result<(), String> {
-    let online = state.replicas.directory_states().into_iter().filter(|directory| !directory.is_offline);
-    state.deletion.status.store(&Vec::from_iter(online.map(|directory| directory.path)))
+    state.deletion.status.store(&state.replicas.online_file_systems())
 }
 
 async fn store_off_thread(state: &Arc<BrokerState>) -> Result<(), String> {

@@ -1,7 +1,9 @@
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use parking_lot::{Mutex, RwLock};
+use raftsman_log::fs::FileSystem;
 use raftsman_metadata::{Ancestry, CLOCK_SKEW_MAX_MS, MetadataImage, MetadataPosition, SuspensionCause, Suspensions};
 use raftsman_replica::DeletionGuard;
 use raftsman_rpc::controller::{CheckDeletionReply, ClockSkew, StoredPosition};
@@ -171,7 +173,7 @@ impl DeletionStatus {
     }
 
     /// A position is stored together with the suspension that it has caused, so a crash loses neither.
-    pub(super) fn store(&self, directories: &[PathBuf]) -> Result<(), String> {
+    pub(super) fn store(&self, directories: &[(Arc<dyn FileSystem>, PathBuf)]) -> Result<(), String> {
         let mut stored = self.stored.lock();
         let state = self.state.read();
         let Some((cluster_id, position)) = state.applied.clone() else { return Ok(()) };
@@ -179,7 +181,8 @@ impl DeletionStatus {
         drop(state);
         let content = StoredPosition { cluster_id, position: Some(position.into()), suspensions };
         if content != *stored {
-            let outcomes: Vec<_> = directories.iter().map(|directory| stored::write(directory, &content)).collect();
+            let outcomes: Vec<_> =
+                directories.iter().map(|(fs, directory)| stored::write(&**fs, directory, &content)).collect();
             outcomes.into_iter().collect::<Result<(), _>>()?;
             *stored = content;
         }
@@ -252,6 +255,11 @@ mod tests {
 
     use super::*;
 
+    fn store(status: &DeletionStatus, directories: &[PathBuf]) {
+        let fs: Arc<dyn FileSystem> = Arc::new(raftsman_log::fs::RealFs::new());
+        status.store(&Vec::from_iter(directories.iter().map(|path| (fs.clone(), path.clone())))).unwrap();
+    }
+
     const DAY_MS: i64 = 86_400_000;
 
     /// Starts a broker on metadata of this version, whose controller has this epoch.
@@ -261,7 +269,7 @@ mod tests {
         status.take_reply(None);
         assert!(!status.may_delete(), "before the first image");
         status.observe(&MetadataImage { version, cluster_id, controller, ..MetadataImage::default() }, || None);
-        status.store(directories).unwrap();
+        store(&status, directories);
         status
     }
 
@@ -275,7 +283,7 @@ mod tests {
             let status = start(&directories, 100, epoch);
             assert!(status.is_metadata_outdated() && !status.may_delete());
             status.confirm_all(Vec::new());
-            status.store(&directories).unwrap();
+            store(&status, &directories);
             assert!(start(&directories, 101, epoch).may_delete());
         }
     }

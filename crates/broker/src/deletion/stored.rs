@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use prost::Message;
 use raftsman_log::dir::{POSITION_FILE, read_position_copy, read_position_file, write_position_file};
-use raftsman_log::fs::RealFs;
+use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_metadata::{SuspensionCause, Suspensions};
 use raftsman_records::crc32c;
 use raftsman_rpc::controller::StoredPosition;
@@ -28,10 +28,10 @@ fn decode(bytes: &[u8]) -> Option<StoredPosition> {
     StoredPosition::decode(body).ok().filter(|it| !it.cluster_id.is_empty())
 }
 
-pub(super) fn write(directory: &Path, stored: &StoredPosition) -> Result<(), String> {
+pub(super) fn write(fs: &dyn FileSystem, directory: &Path, stored: &StoredPosition) -> Result<(), String> {
     let body = stored.encode_to_vec();
     let content = [&crc32c(&body).to_be_bytes()[..], &body].concat();
-    write_position_file(&RealFs::new(), directory, &content).map_err(|error| error.to_string())
+    write_position_file(fs, directory, &content).map_err(|error| error.to_string())
 }
 
 /// Suspends deletion in the whole cluster, from the next start of a stopped broker until an operator
@@ -47,6 +47,6 @@ pub fn suspend_deletion(log_dirs: &[PathBuf], cluster_id: &str, reason: &str) ->
         let stored = read(directory).ok().flatten().filter(|stored| stored.cluster_id == cluster_id);
         let mut stored = stored.unwrap_or(StoredPosition { cluster_id: cluster_id.to_owned(), ..Default::default() });
         stored.suspensions.extend(suspensions_to_pb(&raised));
-        write(directory, &stored)
+        write(&RealFs::new(), directory, &stored)
     })
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use raftsman_types::WallTime;
 
-use super::{DirectoryEntry, File, FileLock, FileSystem, OpenFiles, OpenMode, Volume, VolumeSpace};
+use super::{DirectoryEntry, File, FileLock, FileSystem, IoThreads, OpenFiles, OpenMode, Volume, VolumeSpace};
 use crate::error::is_out_of_files;
 
 /// How many open files may be closed to open one other file. More than one, because other threads
@@ -104,6 +104,10 @@ impl FileSystem for BoundedFs {
             }
         }
         Ok(())
+    }
+
+    fn io_threads(&self) -> Option<&IoThreads> {
+        self.inner.io_threads()
     }
 
     fn open_files(&self) -> Option<&Arc<OpenFiles>> {

@@ -4,6 +4,8 @@
 
 mod bounded;
 mod dont_cache;
+mod io_threads;
+mod isolated;
 mod links;
 mod lock;
 mod open_files;
@@ -13,6 +15,8 @@ mod real;
 mod volume;
 
 pub use bounded::BoundedFs;
+pub use io_threads::IoThreads;
+pub use isolated::IsolatedFs;
 pub use links::{DanglingLink, Link};
 pub(crate) use lock::is_locked;
 pub use open_files::OpenFiles;
@@ -146,6 +150,11 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
     /// # Errors
     /// `WouldBlock` if the lock is held, by this process or another one.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>>;
+
+    /// The threads that run this file system's calls, if it is an [`IsolatedFs`].
+    fn io_threads(&self) -> Option<&IoThreads> {
+        None
+    }
 
     /// The limit on open segment files, if there is one.
     fn open_files(&self) -> Option<&Arc<OpenFiles>> {

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use raftsman_log::dir::DirectoryError;
@@ -15,7 +14,6 @@ use crate::partition::core::{Core, Directory};
 
 /// The pause between two early checkpoints, for each replica of the broker.
 const PAUSE_PER_REPLICA: Duration = Duration::from_micros(100);
-const FAILURE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Writes checkpoints before their interval is over, because replicas have got their first records.
 /// A checkpoint visits all replicas, so the more there are, the rarer it is.
@@ -51,7 +49,7 @@ impl EarlyCheckpoints {
 /// Writes the checkpoint files of these directories. Returns the number of replicas visited.
 pub(crate) fn checkpoint_directories(inner: &Replicas, directories: &[Arc<Directory>]) -> usize {
     let _exclusive = inner.checkpointing.lock();
-    let replicas: Arc<[Arc<Partition>]> = inner.replicas_and_copies().into();
+    let replicas = inner.replicas_and_copies();
     directories.iter().for_each(|directory| write_in(inner, directory, &replicas, write_checkpoints));
     replicas.len()
 }
@@ -71,41 +69,16 @@ pub(crate) fn checkpoint_log_starts(inner: &Replicas, replicas: Vec<Arc<Partitio
         }
     }
     for (directory, replicas) in inner.directories.iter().zip(by_directory).filter(|(_, it)| !it.is_empty()) {
-        write_in(inner, directory, &replicas.into(), write_log_starts);
+        write_in(inner, directory, &replicas, write_log_starts);
     }
 }
 
 type WriteFiles = fn(&Arc<Directory>, &[Arc<Partition>], &Core);
 
-fn write_in(inner: &Replicas, directory: &Arc<Directory>, replicas: &Arc<[Arc<Partition>]>, write: WriteFiles) {
-    let may_outlive_disk = inner.directories.len() > 1 && inner.drivers.has_threads();
-    if !may_outlive_disk || write_on_other_thread(directory, replicas, &inner.core, write).is_err() {
-        write(directory, replicas, &inner.core);
-    }
-}
-
-/// Waits until the checkpoint files are written or the directory has failed, so that a hung disk does
-/// not block the caller's work for the other directories forever.
-///
-/// # Errors
-/// No thread could be started, and nothing was written.
-fn write_on_other_thread(
-    directory: &Arc<Directory>,
-    replicas: &Arc<[Arc<Partition>]>,
-    core: &Arc<Core>,
-    write: WriteFiles,
-) -> std::io::Result<()> {
-    let (running, ended) = mpsc::channel::<()>();
-    let shared = (Arc::clone(directory), Arc::clone(replicas), Arc::clone(core));
-    std::thread::Builder::new().name("checkpoint".to_owned()).spawn(move || {
-        write(&shared.0, &shared.1, &shared.2);
-        drop(shared);
-        drop(running);
-    })?;
-    directory.disk.set_checkpoint_since(Some(core.now()));
-    while ended.recv_timeout(FAILURE_CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) && !directory.is_offline() {}
+fn write_in(inner: &Replicas, directory: &Arc<Directory>, replicas: &[Arc<Partition>], write: WriteFiles) {
+    directory.disk.set_checkpoint_since(Some(inner.core.now()));
+    write(directory, replicas, &inner.core);
     directory.disk.set_checkpoint_since(None);
-    Ok(())
 }
 
 /// Whether a checkpoint file that this process wrote is missing or corrupt. The next checkpoint then

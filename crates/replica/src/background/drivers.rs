@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
-use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_net::runtime::boxed;
@@ -15,20 +14,15 @@ use crate::background::cleaner::Cleaner;
 use crate::background::flusher;
 use crate::config::CleanerConfig;
 use crate::manager::{Drivers, Replicas};
-use crate::partition::core::{Core, Directory, FetchStream};
+use crate::partition::core::{Core, FetchStream};
 use crate::partition::isr_queue;
 use crate::scrub::schedule::ScrubSettings;
 use crate::streams::dialer;
-
-/// How long a shutdown waits for threads that a hung disk may block.
-const HUNG_DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Threads flush, compact and do the housekeeping; tasks on the runtime talk to other nodes.
 pub(crate) struct Threads {
     runtime: Handle,
     threads: Mutex<Vec<JoinHandle<()>>>,
-    /// The threads that work in a single directory.
-    directory_threads: Mutex<Vec<(Arc<Directory>, JoinHandle<()>)>>,
     tasks: Mutex<Vec<AbortHandle>>,
     cleaner: Arc<Cleaner>,
     /// Whether the threads that move replicas between log directories have been started.
@@ -41,7 +35,6 @@ impl Threads {
         Threads {
             runtime,
             threads: Mutex::default(),
-            directory_threads: Mutex::default(),
             tasks: Mutex::default(),
             cleaner,
             has_movers: AtomicBool::new(false),
@@ -72,14 +65,14 @@ impl Drivers for Threads {
         self.tasks.lock().extend(tasks.map(|task| task.abort_handle()));
         let mut threads = self.threads.lock();
         for directory in inner.directories.iter() {
-            let (core, flushed) = (Arc::clone(&inner.core), Arc::clone(directory));
+            let (core, directory) = (Arc::clone(&inner.core), Arc::clone(directory));
             let thread = std::thread::Builder::new().name("flusher".to_owned());
-            let thread = thread.spawn(move || flusher::drive(&core, &flushed))?;
-            self.directory_threads.lock().push((Arc::clone(directory), thread));
-            let (core, written, inner) = (Arc::clone(&inner.core), Arc::clone(directory), Arc::downgrade(inner));
+            threads.push(thread.spawn(move || flusher::drive(&core, &directory))?);
+        }
+        for directory in inner.directories.iter() {
+            let (core, directory, inner) = (Arc::clone(&inner.core), Arc::clone(directory), Arc::downgrade(inner));
             let thread = std::thread::Builder::new().name("write-behind".to_owned());
-            let thread = thread.spawn(move || write_behind::drive(&core, &written, &inner))?;
-            self.directory_threads.lock().push((Arc::clone(directory), thread));
+            threads.push(thread.spawn(move || write_behind::drive(&core, &directory, &inner))?);
         }
         inner.core.scrubber.set_settings(ScrubSettings::of(&inner.core.image(), &inner.core.config));
         for directory in inner.directories.iter() {
@@ -127,35 +120,11 @@ impl Drivers for Threads {
         }
     }
 
-    fn join(&self) -> bool {
-        let (hung, working): (Vec<_>, Vec<_>) = self
-            .directory_threads
-            .lock()
-            .drain(..)
-            .partition(|(directory, _)| directory.has_hung.load(Ordering::Acquire));
-        let shared = std::mem::take(&mut *self.threads.lock());
-        if hung.is_empty() {
-            join_threads(shared);
-        } else {
-            // A thread that serves all directories may be blocked on the hung disk.
-            let (joined, has_joined) = std::sync::mpsc::channel();
-            let joining = std::thread::Builder::new().spawn(move || {
-                join_threads(shared);
-                joined.send(())
-            });
-            if joining.is_err() || has_joined.recv_timeout(HUNG_DISK_TIMEOUT).is_err() {
-                return false;
+    fn join(&self) {
+        for thread in self.threads.lock().drain(..) {
+            if thread.join().is_err() {
+                tracing::error!("a background thread of the replica manager panicked and has stopped");
             }
-        }
-        join_threads(working.into_iter().map(|(_, thread)| thread).collect());
-        true
-    }
-}
-
-fn join_threads(threads: Vec<JoinHandle<()>>) {
-    for thread in threads {
-        if thread.join().is_err() {
-            tracing::error!("a background thread of the replica manager panicked and has stopped");
         }
     }
 }

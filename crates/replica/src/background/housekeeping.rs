@@ -1,6 +1,5 @@
 //! Periodic work. One thread does it, which sleeps while nothing is due.
 
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -69,11 +68,6 @@ impl Housekeeping {
                 if Arc::ptr_eq(partition.directory(), &directory) {
                     partition.go_offline();
                 }
-            }
-            if directory.may_block_threads.load(Ordering::Acquire) {
-                // This thread runs and has had the lock of each replica. That leaves the metadata publisher.
-                drop(inner.publishing.lock());
-                directory.may_block_threads.store(false, Ordering::Release);
             }
         }
         if !work.send_streams.is_empty() {

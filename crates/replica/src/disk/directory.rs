@@ -7,6 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_log::LogError;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
+use raftsman_log::fs::IoThreads;
 use raftsman_types::{DirectoryId, LogLimiter, MonotonicTime, Offset, TopicPartition};
 
 use crate::disk::flush_queue::FlushQueue;
@@ -51,10 +52,6 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     pub disk: DiskWatch,
     /// Whether a thread is checking that another disk works while this one hangs.
     pub is_compared: AtomicBool,
-    /// Whether it has failed because it hangs. A shutdown neither touches it nor waits for its threads.
-    pub has_hung: AtomicBool,
-    /// Whether it has failed because it hangs, and may still block threads that other directories need.
-    pub may_block_threads: AtomicBool,
     pub generation: Generation,
     /// What its checkpoint files contain, if this process has written them.
     pub checkpointed: Mutex<Option<CheckpointedOffsets>>,
@@ -105,8 +102,6 @@ impl<O: DirectoryOwner> Directory<O> {
             journal_pin: Mutex::default(),
             disk: DiskWatch::new(owner.config().disk_patience),
             is_compared: AtomicBool::new(false),
-            has_hung: AtomicBool::new(false),
-            may_block_threads: AtomicBool::new(false),
             generation: Generation::new(generation),
             checkpointed: Mutex::default(),
             checkpoint_queued: AtomicBool::new(false),
@@ -125,6 +120,21 @@ impl<O: DirectoryOwner> Directory<O> {
 
     pub fn is_offline(&self) -> bool {
         self.offline.load(Ordering::Acquire)
+    }
+
+    /// `None` for a broker's only directory.
+    pub fn io_threads(&self) -> Option<&IoThreads> {
+        self.files.file_system().io_threads()
+    }
+
+    /// Whether the disk has blocked a call for so long that the broker should continue without it.
+    pub fn is_hung(&self, now: MonotonicTime) -> bool {
+        self.io_threads().is_some_and(|threads| self.disk.is_hung(now, threads.longest_wait()))
+    }
+
+    /// Whether a blocked write may hold the lock of a replica. Failing the directory releases such a write.
+    pub fn is_write_stuck(&self) -> bool {
+        self.disk.is_write_stuck() && !self.is_offline()
     }
 
     /// Whether it gets no new replicas (KIP-1066).
@@ -300,6 +310,9 @@ impl<O: DirectoryOwner> Directory<O> {
             directory = %self.path.display(),
             "the log directory is offline until the broker restarts: {reason}"
         );
+        if let Some(threads) = self.io_threads() {
+            threads.abandon();
+        }
         owner.directory_failed(Arc::clone(self));
     }
 }

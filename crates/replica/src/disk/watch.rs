@@ -114,12 +114,11 @@ impl DiskWatch {
         self.state.lock().is_unresponsive
     }
 
-    /// Whether a flush or a checkpoint has waited for so long that the directory should fail. That does
-    /// not help while a write is blocked, because the write holds a thread that all directories share.
-    pub fn is_hung(&self, now: MonotonicTime) -> bool {
+    /// Whether a flush, a checkpoint or another call has waited for so long that the directory should fail.
+    pub fn is_hung(&self, now: MonotonicTime, longest_call: Duration) -> bool {
         let state = self.state.lock();
-        let mut waiting = [state.waits_since, state.checkpoint_since].into_iter().flatten();
-        waiting.any(|since| state.waited(since, now) >= self.patience * HUNG_FACTOR) && !self.writes.is_stuck()
+        let waiting = [state.waits_since, state.checkpoint_since, state.stuck_since].into_iter().flatten();
+        waiting.map(|since| state.waited(since, now)).fold(longest_call, Duration::max) >= self.patience * HUNG_FACTOR
     }
 
     /// Notices a gap between checks that is so long that this process must have been paused.
@@ -243,20 +242,18 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_is_hung_long_after_it_has_stalled_unless_a_write_is_blocked() {
-        let is_hung = |watch: &DiskWatch, ms| (is_stalled(watch, ms), watch.is_hung(at(ms)));
+    fn a_disk_is_hung_long_after_it_has_stalled() {
+        let is_hung = |watch: &DiskWatch, ms| (is_stalled(watch, ms), watch.is_hung(at(ms), Duration::ZERO));
         let watch = DiskWatch::new(PATIENCE);
         watch.flush_began(at(0));
         assert_eq!([is_hung(&watch, 9999), is_hung(&watch, 10_000)], [(true, false), (true, true)]);
-        let write = watch.begin_write(at(10_000));
-        assert_eq!(is_hung(&watch, 12_000), (true, false));
-        drop(write);
+        assert!(DiskWatch::new(PATIENCE).is_hung(at(0), HUNG_FACTOR * PATIENCE));
 
         let watch = DiskWatch::new(PATIENCE);
         watch.set_checkpoint_since(Some(at(0)));
         assert_eq!([is_hung(&watch, 9999), is_hung(&watch, 10_000)], [(false, false), (false, true)]);
         watch.is_stalled(at(60_000), Path::new("data"));
-        assert!(!watch.is_hung(at(60_000)), "the process was paused");
+        assert!(!watch.is_hung(at(60_000), Duration::ZERO), "the process was paused");
     }
 
     #[test]

@@ -1,9 +1,11 @@
 //! What heartbeats report about slow and stalled disks, and the failure of a directory whose disk hangs.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use raftsman_log::fs::FileSystem;
 use raftsman_types::MonotonicTime;
 use tokio::sync::watch;
 
@@ -11,6 +13,12 @@ use crate::ReplicaManager;
 use crate::partition::core::{Core, Directory};
 
 impl ReplicaManager {
+    /// The online log directories. Access them through these file systems, which give up on a hung disk.
+    pub fn online_file_systems(&self) -> Vec<(Arc<dyn FileSystem>, PathBuf)> {
+        let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
+        online.map(|directory| (Arc::clone(directory.files.file_system()), directory.path.clone())).collect()
+    }
+
     /// The longest flush since the last call that acks could wait for.
     pub fn take_longest_flush(&self) -> Option<Duration> {
         let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
@@ -35,7 +43,7 @@ impl ReplicaManager {
         let stalled = stalled.count() > 0;
         self.fail_waiters_of_stuck_writes();
         self.fail_hung_directories(now);
-        stalled || self.inner.directories.iter().any(|directory| directory.may_block_threads.load(Ordering::Acquire))
+        stalled
     }
 
     /// Becomes true when a write has blocked for so long that the disk counts as stalled, and false
@@ -47,10 +55,9 @@ impl ReplicaManager {
     /// Fails the requests that wait on replicas in directories with a blocked write. Repeated at
     /// every check.
     fn fail_waiters_of_stuck_writes(&self) {
-        let is_stuck = |directory: &Arc<Directory>| !directory.is_offline() && directory.disk.is_write_stuck();
-        let any = self.inner.directories.iter().any(is_stuck);
+        let any = self.inner.directories.iter().any(|directory| directory.is_write_stuck());
         if any {
-            for partition in self.inner.replicas().iter().filter(|partition| is_stuck(partition.directory())) {
+            for partition in self.inner.replicas().iter().filter(|partition| partition.directory().is_write_stuck()) {
                 partition.fail_waiters();
             }
         }
@@ -61,8 +68,8 @@ impl ReplicaManager {
     /// probably the host, and the broker waits for it.
     fn fail_hung_directories(&self, now: MonotonicTime) {
         let online = || self.inner.directories.iter().filter(|directory| !directory.is_offline());
-        for hung in online().filter(|directory| directory.disk.is_hung(now) && self.inner.drivers.has_threads()) {
-            let Some(other) = online().find(|it| !it.disk.is_unresponsive() && !it.disk.is_hung(now)) else { return };
+        for hung in online().filter(|directory| directory.is_hung(now)) {
+            let Some(other) = online().find(|it| !it.disk.is_unresponsive() && !it.is_hung(now)) else { return };
             if hung.is_compared.swap(true, Ordering::AcqRel) {
                 continue;
             }
@@ -81,9 +88,7 @@ fn fail_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
     let (began, generation) = (core.now(), other.generation.stored());
     other.advance_generation(core);
     let works = other.generation.stored() > generation && core.now().since(began) < core.config.disk_patience;
-    if works && hung.disk.is_hung(core.now()) {
-        hung.has_hung.store(true, Ordering::Release);
-        hung.may_block_threads.store(true, Ordering::Release);
+    if works && hung.is_hung(core.now()) {
         hung.fail(core, &format!("its disk hangs, while the disk of {} responds", other.path.display()));
     }
     hung.is_compared.store(false, Ordering::Release);

@@ -110,11 +110,8 @@ pub(crate) trait Drivers: Send + Sync {
     /// Stops the cleaner and the tasks. The other threads end with their queues.
     fn stop(&self) {}
 
-    /// Waits until the threads have ended. They must have been stopped before. Returns false if
-    /// a hung disk blocks one that also works in other directories.
-    fn join(&self) -> bool {
-        true
-    }
+    /// Waits until the threads have ended. They must have been stopped before.
+    fn join(&self) {}
 }
 
 /// What [`publish`](ReplicaManager::publish) remembers between calls.
@@ -353,7 +350,7 @@ impl ReplicaManager {
     /// The replica, if this broker has it. Returns `None` while a write to its directory is
     /// blocked: waiting for the replica's lock would block the caller, too.
     pub(crate) fn partition(&self, at: TopicIdPartition) -> Option<Arc<Partition>> {
-        self.inner.partitions.read().get(&at).filter(|partition| !partition.directory().disk.is_write_stuck()).cloned()
+        self.inner.partitions.read().get(&at).filter(|partition| !partition.directory().is_write_stuck()).cloned()
     }
 
     /// Like [`partition`](Self::partition), with the reason if there is none.

@@ -47,6 +47,9 @@ impl ReplicaManager {
             link,
             Arc::new(SystemClock::start()),
         )?;
+        for threads in manager.inner.directories.iter().filter_map(|directory| directory.io_threads()) {
+            threads.enable();
+        }
         manager.inner.drivers.start(&manager.inner)?;
         Ok(manager)
     }
@@ -105,10 +108,7 @@ impl ReplicaManager {
             }
         }
         self.inner.stop_working();
-        if !self.inner.drivers.join() {
-            tracing::warn!("a hung disk blocks a background thread, so the next startup will check all logs");
-            return false;
-        }
+        self.inner.drivers.join();
         self.inner.moves.finish(&self.inner.core, &self.inner.directories);
         let clean = replicas::close(&self.inner);
         self.inner.partitions.write().clear();

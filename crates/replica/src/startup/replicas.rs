@@ -327,10 +327,6 @@ pub(crate) fn close(inner: &Replicas) -> bool {
     let replicas = inner.replicas_and_copies();
     let mut all_clean = true;
     for directory in inner.directories.iter() {
-        if directory.has_hung.load(std::sync::atomic::Ordering::Acquire) {
-            all_clean = false;
-            continue;
-        }
         // An offline directory's logs may need their journal.
         let remove_journal = |()| if directory.is_offline() { Ok(()) } else { directory.files.journal().remove() };
         let closed = match close_logs(directory, &replicas).and_then(remove_journal) {

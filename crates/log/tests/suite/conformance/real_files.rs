@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use raftsman_log::dir::{DirectoryError, LogDirectory};
-use raftsman_log::fs::{FileSystem, RealFs};
+use raftsman_log::fs::{FileSystem, IsolatedFs, RealFs};
 use raftsman_log::{Log, LogConfig};
 use raftsman_types::{LeaderEpoch, Offset};
 
@@ -28,7 +28,16 @@ fn all_operations_work_with_the_portable_fallbacks() {
     run_all_operations(RealFs::portable);
 }
 
-fn run_all_operations(real_fs: fn() -> RealFs) {
+#[test]
+fn all_operations_work_on_io_threads() {
+    run_all_operations(|| {
+        let fs = IsolatedFs::new(Arc::new(RealFs::new()));
+        fs.io_threads().expect("it has threads").enable();
+        fs
+    });
+}
+
+fn run_all_operations<F: FileSystem + 'static>(real_fs: fn() -> F) {
     let place = tempfile::tempdir().expect("a directory");
     let config = LogConfig { segment_bytes: 200_000, ..small_segments() };
     let directory = LogDirectory::open(Arc::new(real_fs()), place.path().join("logs")).expect("opened");

@@ -1,0 +1,123 @@
+use std::collections::HashMap;
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel, sync_channel};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread::{self, ThreadId};
+use std::time::Duration;
+
+/// How often a waiting caller checks whether the disk was abandoned.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const MAX_IDLE_THREADS: usize = 16;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// Runs the system calls for one disk, so that a hung call blocks its caller only until the disk is
+/// abandoned. Every waiting caller has a thread of its own, so calls never queue.
+#[derive(Debug, Default)]
+pub struct IoThreads {
+    is_enabled: AtomicBool,
+    is_abandoned: AtomicBool,
+    idle: Mutex<Vec<Sender<Job>>>,
+    /// Counted in check intervals, so that a pause of the whole process adds at most one.
+    waits: Mutex<HashMap<ThreadId, Duration>>,
+}
+
+/// How long a call takes on a working disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Latency {
+    Short,
+    /// The time grows with the amount of data, as for a sync or a removal.
+    Unbounded,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn start_thread() -> io::Result<Sender<Job>> {
+    let (sender, jobs) = channel::<Job>();
+    let builder = thread::Builder::new().name("disk-io".to_owned()).stack_size(256 << 10);
+    builder.spawn(move || jobs.into_iter().for_each(|job| job()))?;
+    Ok(sender)
+}
+
+impl IoThreads {
+    /// Until this is called, calls run on the caller's thread, which keeps startup fast.
+    pub fn enable(&self) {
+        self.is_enabled.store(true, Ordering::Release);
+    }
+
+    /// Fails all waiting and later calls. A call that has begun may still take effect.
+    pub fn abandon(&self) {
+        self.is_abandoned.store(true, Ordering::Release);
+    }
+
+    /// The longest current wait for a call that a working disk completes quickly.
+    pub fn longest_wait(&self) -> Duration {
+        lock(&self.waits).values().max().copied().unwrap_or_default()
+    }
+
+    fn check_not_abandoned(&self) -> io::Result<()> {
+        if self.is_abandoned.load(Ordering::Acquire) {
+            return Err(io::Error::other("the disk does not respond"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn run<T: Send + 'static>(
+        &self,
+        latency: Latency,
+        call: impl FnOnce() -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        self.run_boxed(latency, Box::new(call))
+    }
+
+    fn run_boxed<T: Send + 'static>(
+        &self,
+        latency: Latency,
+        call: Box<dyn FnOnce() -> io::Result<T> + Send>,
+    ) -> io::Result<T> {
+        self.check_not_abandoned()?;
+        let Some(worker) = self.take_thread() else { return call() };
+        let ended = || io::Error::other("a disk I/O thread has ended");
+        let (sender, outcomes) = sync_channel(1);
+        // Nobody receives the outcome of an abandoned call.
+        worker.send(Box::new(move || drop(sender.send(call())))).map_err(|_| ended())?;
+        let caller = thread::current().id();
+        let outcome = loop {
+            match outcomes.recv_timeout(CHECK_INTERVAL) {
+                Ok(outcome) => {
+                    self.return_thread(worker);
+                    break outcome;
+                }
+                Err(RecvTimeoutError::Disconnected) => break Err(ended()),
+                Err(RecvTimeoutError::Timeout) => {}
+            }
+            if let Err(error) = self.check_not_abandoned() {
+                break Err(error);
+            }
+            if latency == Latency::Short {
+                *lock(&self.waits).entry(caller).or_default() += CHECK_INTERVAL;
+            }
+        };
+        lock(&self.waits).remove(&caller);
+        outcome
+    }
+
+    /// `None` if the caller has to run the call itself. A shortage of threads must not fail the disk.
+    fn take_thread(&self) -> Option<Sender<Job>> {
+        if !self.is_enabled.load(Ordering::Acquire) {
+            return None;
+        }
+        let idle = lock(&self.idle).pop();
+        idle.or_else(|| start_thread().ok())
+    }
+
+    fn return_thread(&self, worker: Sender<Job>) {
+        let mut idle = lock(&self.idle);
+        if idle.len() < MAX_IDLE_THREADS {
+            idle.push(worker);
+        }
+    }
+}

@@ -1,0 +1,211 @@
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::Bytes;
+use raftsman_types::WallTime;
+
+use super::io_threads::Latency::{self, Short, Unbounded};
+use super::{DirectoryEntry, File, FileLock, FileSystem, IoThreads, OpenMode, Volume, VolumeSpace};
+
+/// The alignment that [`OpenMode::Direct`] needs.
+const BLOCK_BYTES: usize = 4096;
+
+/// A file system whose calls run on [`IoThreads`]. A broker with several log directories uses one for
+/// each, because its threads and locks serve all directories and must survive a hung disk.
+#[derive(Debug)]
+pub struct IsolatedFs {
+    inner: Arc<dyn FileSystem>,
+    threads: Arc<IoThreads>,
+}
+
+impl IsolatedFs {
+    pub fn new(inner: Arc<dyn FileSystem>) -> IsolatedFs {
+        IsolatedFs { inner, threads: Arc::default() }
+    }
+
+    fn run<T: Send + 'static>(
+        &self,
+        latency: Latency,
+        path: &Path,
+        call: impl FnOnce(&dyn FileSystem, &Path) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let inner = Arc::clone(&self.inner);
+        let path = path.to_owned();
+        self.threads.run(latency, move || call(&*inner, &path))
+    }
+}
+
+impl FileSystem for IsolatedFs {
+    fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
+        let inner = self.run(Short, path, move |fs, path| fs.open(path, mode))?;
+        let is_direct = AtomicBool::new(mode == OpenMode::Direct);
+        Ok(Arc::new(IsolatedFile { inner, threads: Arc::clone(&self.threads), is_direct }))
+    }
+
+    fn create_directories(&self, path: &Path) -> io::Result<()> {
+        self.run(Short, path, |fs, path| fs.create_directories(path))
+    }
+
+    fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
+        self.run(Unbounded, path, |fs, path| fs.list(path))
+    }
+
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        let to = to.to_owned();
+        self.run(Short, from, move |fs, from| fs.rename(from, &to))
+    }
+
+    fn hard_link(&self, from: &Path, to: &Path) -> io::Result<()> {
+        let to = to.to_owned();
+        self.run(Short, from, move |fs, from| fs.hard_link(from, &to))
+    }
+
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        self.run(Unbounded, path, |fs, path| fs.remove_file(path))
+    }
+
+    fn remove_directory(&self, path: &Path) -> io::Result<()> {
+        self.run(Unbounded, path, |fs, path| fs.remove_directory(path))
+    }
+
+    fn sync_directory(&self, path: &Path) -> io::Result<()> {
+        self.run(Short, path, |fs, path| fs.sync_directory(path))
+    }
+
+    fn exists(&self, path: &Path) -> io::Result<bool> {
+        self.run(Short, path, |fs, path| fs.exists(path))
+    }
+
+    fn modified(&self, path: &Path) -> io::Result<WallTime> {
+        self.run(Short, path, |fs, path| fs.modified(path))
+    }
+
+    fn set_modified(&self, path: &Path, time: WallTime) -> io::Result<()> {
+        self.run(Short, path, move |fs, path| fs.set_modified(path, time))
+    }
+
+    fn space(&self, path: &Path) -> io::Result<VolumeSpace> {
+        self.run(Short, path, |fs, path| fs.space(path))
+    }
+
+    fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
+        self.run(Short, path, |fs, path| fs.lock(path))
+    }
+
+    fn open_volume(&self, path: &Path) -> io::Result<Arc<dyn Volume>> {
+        let inner = self.run(Short, path, |fs, path| fs.open_volume(path))?;
+        Ok(Arc::new(IsolatedVolume { inner, threads: Arc::clone(&self.threads) }))
+    }
+
+    fn io_threads(&self) -> Option<&IoThreads> {
+        Some(&self.threads)
+    }
+}
+
+#[derive(Debug)]
+struct IsolatedVolume {
+    inner: Arc<dyn Volume>,
+    threads: Arc<IoThreads>,
+}
+
+impl Volume for IsolatedVolume {
+    fn sync(&self) -> io::Result<()> {
+        let inner = Arc::clone(&self.inner);
+        self.threads.run(Unbounded, move || inner.sync())
+    }
+
+    fn file_syncs_at_once(&self) -> usize {
+        self.inner.file_syncs_at_once()
+    }
+}
+
+#[derive(Debug)]
+struct IsolatedFile {
+    inner: Arc<dyn File>,
+    threads: Arc<IoThreads>,
+    /// Whether the file bypasses the page cache.
+    is_direct: AtomicBool,
+}
+
+impl IsolatedFile {
+    fn run<T: Send + 'static>(
+        &self,
+        latency: Latency,
+        call: impl FnOnce(&dyn File) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let inner = Arc::clone(&self.inner);
+        self.threads.run(latency, move || call(&*inner))
+    }
+}
+
+/// An abandoned call outlives its caller, so it cannot borrow the caller's buffer.
+impl File for IsolatedFile {
+    fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        if !self.is_direct.load(Ordering::Relaxed)
+            && self.inner.read_at_without_waiting(buffer, offset).is_ok_and(|read| read == buffer.len())
+        {
+            return Ok(buffer.len());
+        }
+        let mut copy = vec![0; buffer.len()];
+        let (read, copy) = self.run(Short, move |file| Ok((file.read_at(&mut copy, offset)?, copy)))?;
+        buffer[..read].copy_from_slice(&copy[..read]);
+        Ok(read)
+    }
+
+    fn read_at_without_waiting(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        self.inner.read_at_without_waiting(buffer, offset)
+    }
+
+    fn load(&self, offset: u64, length: usize) -> io::Result<()> {
+        self.run(Unbounded, move |file| file.load(offset, length))
+    }
+
+    fn bypass_cache(&self) {
+        self.is_direct.store(true, Ordering::Relaxed);
+        self.inner.bypass_cache();
+    }
+
+    fn cache_writes(&self, caches: bool) {
+        self.inner.cache_writes(caches);
+    }
+
+    fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        let alignment = if self.is_direct.load(Ordering::Relaxed) { BLOCK_BYTES } else { 1 };
+        let mut copy = Vec::<u8>::with_capacity(alignment + bytes.len());
+        let start = copy.as_ptr().align_offset(alignment);
+        copy.resize(start, 0);
+        copy.extend_from_slice(bytes);
+        self.run(Short, move |file| file.write_all_at(&copy[start..], offset))
+    }
+
+    fn write_pieces_at(&self, pieces: &[Bytes], offset: u64) -> io::Result<()> {
+        let pieces = pieces.to_vec();
+        self.run(Short, move |file| file.write_pieces_at(&pieces, offset))
+    }
+
+    fn set_length(&self, length: u64) -> io::Result<()> {
+        self.run(Short, move |file| file.set_length(length))
+    }
+
+    fn preallocate(&self, length: u64) -> io::Result<()> {
+        self.run(Short, move |file| file.preallocate(length))
+    }
+
+    fn length(&self) -> io::Result<u64> {
+        self.inner.length()
+    }
+
+    fn begin_write_back(&self) {
+        // If the disk was abandoned, the following sync reports that.
+        let _ = self.run(Unbounded, |file| {
+            file.begin_write_back();
+            Ok(())
+        });
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.run(Unbounded, |file| file.sync_data())
+    }
+}
