@@ -121,6 +121,7 @@ mod tests {
                 failures: [].into(),
                 complete_at: WallTime(0),
                 accepts_gaps: false,
+                may_have_diverged: false,
                 promotion: 0,
                 offsets: Vec::new(),
                 ends: vec![MirrorEnd { offset: 5, source_offset: -1, aborted_producers: Vec::new() }],
