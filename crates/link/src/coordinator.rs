@@ -9,6 +9,7 @@ use raftsman_protocol::messages::alter_link::LinkSync;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use crate::error::LinkError;
 use crate::rewind::lower_offsets;
 use crate::round::{Round, pause};
 use crate::rules::account::{SourceUse, known_growth, source_use};
@@ -90,7 +91,7 @@ fn is_about_promotion(kind: &str) -> bool {
 }
 
 /// After an error, the problems of the last complete round remain.
-fn record(running: &RunningLink, started: Instant, used: SourceUse, outcome: Result<Synced, String>) {
+fn record(running: &RunningLink, started: Instant, used: SourceUse, outcome: Result<Synced, LinkError>) {
     let mut status = running.sync.lock();
     let status = status.get_or_insert_default();
     let incomplete_since = *status.incomplete_since.get_or_insert(started);
@@ -113,7 +114,7 @@ fn record(running: &RunningLink, started: Instant, used: SourceUse, outcome: Res
             let cause = if used == SourceUse::Watched { format!(": {error}") } else { ".".to_owned() };
             let message = format!("It is unknown whether the source has new records{cause}");
             status.notes.push(note(NoteKind::Unchecked, "", &message));
-            Some(error)
+            Some(error.to_string())
         }
     };
     // The source of a finished migration may be shut down.

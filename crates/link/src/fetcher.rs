@@ -13,10 +13,11 @@ use raftsman_replica::{AppendError, FetchRead, HeldWakes, Isolation, MirrorChang
 use raftsman_types::{Offset, TopicIdPartition, Uuid};
 use tokio::time::{Instant, sleep, sleep_until};
 
+use crate::error::{CopyError, SourceError};
 use crate::rules::batches::read_batches;
 use crate::rules::copy::{CopyEvent, CopyRequest, Now};
 use crate::running::{RunningLink, blocking};
-use crate::source::{client_options, source_error};
+use crate::source::client_options;
 
 /// The first version of Fetch that names topics by ID, and so cannot read a recreated topic.
 const FETCH_BY_ID: i16 = 13;
@@ -54,7 +55,7 @@ struct Requested {
 enum Response {
     Bounds(Offset, Offset),
     Fetched(Now, PartitionData),
-    Error(String),
+    Error(CopyError),
 }
 
 pub(crate) struct Fetcher {
@@ -174,7 +175,7 @@ impl Fetcher {
         let now = self.link.now().monotonic;
         for led in self.link.partitions.lock().values_mut() {
             if led.copy.leader().is_some_and(|leader| leader.broker == self.broker.id) {
-                led.copy.back_off(now, error.to_string());
+                led.copy.back_off(now, CopyError::Disconnected(error.clone()));
             }
         }
         self.link.needs_lookup.notify_one();
@@ -206,7 +207,7 @@ impl Fetcher {
         if opened.as_ref().is_err_and(|error| error.code().is_some()) {
             let renewed = client_options(&link.host, &link.name, &link.link.settings).await;
             let address = self.broker.host.clone();
-            self.options = renewed.map_err(|cause| ClientError::Connection { address, cause })?;
+            self.options = renewed.map_err(|error| ClientError::Connection { address, cause: error.to_string() })?;
         }
         opened
     }
@@ -243,7 +244,7 @@ impl Fetcher {
         if response.error_code != 0 {
             return Err(ClientError::Connection {
                 address: connection.address().to_owned(),
-                cause: source_error(response.error_code),
+                cause: SourceError::from_code(response.error_code).to_string(),
             });
         }
         let key = |name: &Str, id: Uuid, index: i32| {
@@ -297,8 +298,10 @@ async fn bounds(connection: &Connection, requested: &[Requested]) -> Result<Vec<
         .map(|timestamp| received.get(&(it.topic.clone(), it.at.partition, timestamp)).copied())
     {
         [Some((0, start @ 0..)), Some((0, end))] if end >= start => Response::Bounds(start, end),
-        [Some((code, _)), _] | [_, Some((code, _))] if code != 0 => Response::Error(source_error(code)),
-        _ => Response::Error("the source did not report the partition's offsets".to_owned()),
+        [Some((code, _)), _] | [_, Some((code, _))] if code != 0 => {
+            Response::Error(SourceError::from_code(code).into())
+        }
+        _ => Response::Error(CopyError::MissingOffsets),
     };
     Ok(requested.iter().map(|it| (it.clone(), response_to(it))).collect())
 }
@@ -308,10 +311,10 @@ fn apply(link: &RunningLink, partition: &Requested, response: Response) {
     let event = match response {
         Response::Error(error) => Err(error),
         Response::Bounds(start, end) => last_batch(link, partition).map(|last| CopyEvent::Bounds { start, end, last }),
-        Response::Fetched(_, data) if data.error_code != 0 => Err(source_error(data.error_code)),
+        Response::Fetched(_, data) if data.error_code != 0 => Err(SourceError::from_code(data.error_code).into()),
         Response::Fetched(sent, data) => read_batches(data.records.map(Records::into_contiguous).unwrap_or_default())
             .map(|batches| CopyEvent::Fetched { sent, start: data.log_start_offset, end: data.high_watermark, batches })
-            .map_err(|error| format!("the source sent a corrupt batch: {error}")),
+            .map_err(CopyError::CorruptSourceBatch),
     };
     let event = event.inspect_err(|_| link.needs_lookup.notify_one()).unwrap_or_else(CopyEvent::Error);
     for change in step(link, partition, event) {
@@ -321,7 +324,7 @@ fn apply(link: &RunningLink, partition: &Requested, response: Response) {
             }
             // The state machine is about to get the metadata that the replica already has.
             (Ok(()) | Err(AppendError::NotLeaderOrFollower), _) => {}
-            (Err(error), _) => drop(step(link, partition, CopyEvent::Error(format!("cannot write the copy: {error}")))),
+            (Err(error), _) => drop(step(link, partition, CopyEvent::Error(CopyError::Append(error)))),
         }
     }
 }
@@ -340,7 +343,7 @@ fn step(link: &RunningLink, partition: &Requested, event: CopyEvent) -> Vec<Mirr
 }
 
 /// `None` if the log has no batch with its last offset.
-fn last_batch(link: &RunningLink, partition: &Requested) -> Result<Option<BatchHeader>, String> {
+fn last_batch(link: &RunningLink, partition: &Requested) -> Result<Option<BatchHeader>, CopyError> {
     let log = &partition.log;
     if log.start == log.end {
         return Ok(None);
@@ -355,10 +358,13 @@ fn last_batch(link: &RunningLink, partition: &Requested) -> Result<Option<BatchH
         allows_follower: false,
     };
     match link.host.replicas.fetch(partition.at, read) {
-        Ok(fetched) if fetched.is_pending => Err("loading the copy's last batch from object storage".to_owned()),
-        Ok(fetched) => {
-            fetched.chunks.first().map(|bytes| BatchHeader::parse(bytes)).transpose().map_err(|error| error.to_string())
-        }
-        Err(error) => Err(format!("cannot read the copy's last batch: {error}")),
+        Ok(fetched) if fetched.is_pending => Err(CopyError::LoadingLastBatch),
+        Ok(fetched) => fetched
+            .chunks
+            .first()
+            .map(|bytes| BatchHeader::parse(bytes))
+            .transpose()
+            .map_err(CopyError::CorruptLastBatch),
+        Err(error) => Err(CopyError::UnreadableLastBatch(error)),
     }
 }

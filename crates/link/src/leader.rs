@@ -14,11 +14,12 @@ use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
+use crate::error::SourceError;
 use crate::fetcher::{Fetcher, SourceBroker};
 use crate::rules::copy::{CopyView, PartitionCopy, SourceLeader};
 use crate::rules::topics::{is_compacted, is_purged, tombstone_retention_ms};
 use crate::running::{LedPartition, RunningLink, blocking};
-use crate::source::{Source, source_error};
+use crate::source::Source;
 
 /// The shortest time between two passes over the metadata.
 const IMAGE_BACKOFF: Duration = Duration::from_millis(20);
@@ -133,7 +134,7 @@ struct Router {
 
 impl Router {
     /// Returns whether every partition has a leader.
-    async fn look_up(&mut self) -> Result<bool, String> {
+    async fn look_up(&mut self) -> Result<bool, SourceError> {
         let (link, kept) = (self.link.clone(), self.source.take());
         let mut names: Vec<Str> = link
             .partitions
@@ -197,12 +198,12 @@ fn leader_of(
     topic: &MetadataResponseTopic,
     topic_id: TopicId,
     index: i32,
-) -> Result<SourceLeader, String> {
+) -> Result<SourceLeader, SourceError> {
     if topic.error_code != 0 {
-        return Err(source_error(topic.error_code));
+        return Err(SourceError::from_code(topic.error_code));
     }
     if topic_id.0 != topic.topic_id && !topic_id.0.is_zero() && !topic.topic_id.is_zero() {
-        return Err("the source topic has another topic ID".to_owned());
+        return Err(SourceError::InconsistentTopicId);
     }
     // Most brokers list the partitions in order.
     let partition = topic
@@ -213,5 +214,5 @@ fn leader_of(
         .find(|it| it.partition_index == index);
     let led = partition.filter(|it| metadata.brokers.iter().any(|broker| broker.node_id == it.leader_id));
     led.map(|it| SourceLeader { broker: it.leader_id, epoch: it.leader_epoch })
-        .ok_or_else(|| source_error(ErrorCode::LeaderNotAvailable.code()))
+        .ok_or(SourceError::Rejected { code: ErrorCode::LeaderNotAvailable })
 }

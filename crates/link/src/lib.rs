@@ -11,6 +11,7 @@
 //! Reading order: `rules` (pure), `running`, `leader`, `fetcher`, `source`, `coordinator`, `service`.
 
 mod coordinator;
+mod error;
 mod fetcher;
 mod late_commits;
 mod leader;
@@ -24,6 +25,7 @@ mod source;
 mod status;
 mod synchronizer;
 
+pub use error::{ClusterError, LinkError, SettingsError, SourceError};
 pub use raftsman_client::link_status::{Summary, problems};
 pub use rules::batches::read_batches;
 pub use rules::pages::pages;

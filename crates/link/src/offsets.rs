@@ -16,6 +16,7 @@ use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use raftsman_types::{BrokerId, ErrorCode, Offset, TopicId, Uuid};
 use tokio::time::Instant;
 
+use crate::error::{ClusterError, SourceError};
 use crate::round::Round;
 use crate::rules::groups::{Evidence, Standing};
 use crate::rules::{note, reports_of};
@@ -77,7 +78,7 @@ pub(crate) struct CopiedGroups {
 
 impl CopiedGroups {
     /// Records that the group coordinator has not decided about a group.
-    pub fn fail(&mut self, id: &str, code: Result<ErrorCode, String>, notes: &mut Vec<LinkNote>) {
+    pub fn fail(&mut self, id: &str, code: Result<ErrorCode, ClusterError>, notes: &mut Vec<LinkNote>) {
         self.is_complete = false;
         let why = match code {
             // The round has raced with a failover or another change of state, and the next one decides.
@@ -92,17 +93,17 @@ impl CopiedGroups {
                 "the group has members in this cluster, and is behind the source. Stop these members".to_owned()
             }
             Ok(code) => format!("this cluster's group coordinator responded with {code}"),
-            Err(error) => error,
+            Err(error) => error.to_string(),
         };
         notes.push(note(NoteKind::Group, id, &format!("The offsets are not copied: {why}.")));
     }
 }
 
 pub(crate) fn group_error(
-    response: &Result<CommitLinkOffsetsResponse, String>,
+    response: &Result<CommitLinkOffsetsResponse, ClusterError>,
     index: usize,
-) -> Result<ErrorCode, String> {
-    let code = response.as_ref().map_err(String::clone)?.group_errors.get(index);
+) -> Result<ErrorCode, ClusterError> {
+    let code = response.as_ref().map_err(ClusterError::clone)?.group_errors.get(index);
     Ok(code.map_or(ErrorCode::UnknownServerError, |code| ErrorCode::from_code(*code)))
 }
 
@@ -187,7 +188,7 @@ impl OffsetCopier {
                 }
                 Err(error) => {
                     copied.is_complete = false;
-                    notes.push(note(NoteKind::Group, &id, &error));
+                    notes.push(note(NoteKind::Group, &id, &error.to_string()));
                 }
             }
             self.groups.insert(id, GroupCopy { lost_at: None, ..last });
@@ -228,7 +229,7 @@ impl OffsetCopier {
         mut group: LinkedGroup,
         offsets: Vec<SourceOffset>,
         acknowledged: i64,
-    ) -> Result<Outgoing, String> {
+    ) -> Result<Outgoing, SourceError> {
         let has_group_moved = last.standings.values().any(|it| *it == Standing::Moved);
         let mut source = BTreeMap::new();
         for SourceOffset { topic, partition, offset, metadata } in offsets {
@@ -240,7 +241,7 @@ impl OffsetCopier {
             let (Some(report), Some((topic_id, mirror))) = (report, mirror) else { continue };
             let Some(offset) = offset else {
                 if mirror.state.is_promoting() {
-                    return Err("An open transaction in the source cluster is committing offsets.".to_owned());
+                    return Err(SourceError::UnstableOffsetCommit);
                 }
                 continue;
             };

@@ -10,6 +10,7 @@ use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest,
 use raftsman_protocol::messages::describe_links::LinkNote;
 use raftsman_types::{ErrorCode, TopicId};
 
+use crate::error::{ClusterError, LinkError, SettingsError, SourceError};
 use crate::rules::note;
 use crate::rules::positions::{first_unexpired, may_rewind};
 use crate::running::{LinkHost, RunningLink};
@@ -18,9 +19,9 @@ use crate::source::Source;
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// Adds the source's topics to a `rewind` request, with their offsets and their history.
-pub(crate) async fn prepare(host: &LinkHost, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, String> {
+pub(crate) async fn prepare(host: &LinkHost, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, LinkError> {
     let (image, mut notes) = (host.image(), Vec::new());
-    features::check_link_option(&image, "rewind")?;
+    features::check_link_option(&image, "rewind").map_err(SettingsError::MetadataVersion)?;
     // The controller has the error for an unknown link.
     let Some(link) = image.links.get(&*request.name) else { return Ok(notes) };
     let source = Source::connect(host, &request.name, &link.settings).await?;
@@ -31,10 +32,14 @@ pub(crate) async fn prepare(host: &LinkHost, request: &mut AlterLinkRequest) -> 
     survey.topics.retain(|name, _| is_selected(name));
     notes.retain(|note| is_selected(&note.subject) && note.is_problem);
     if let Some(unreadable) = notes.first() {
-        return Err(format!("cannot read the source topic {}: {}", unreadable.subject, unreadable.message));
+        return Err(SourceError::UnreadableTopic {
+            topic: unreadable.subject.clone(),
+            why: unreadable.message.clone(),
+        }
+        .into());
     }
     if let Some(name) = request.topics.iter().find(|name| !survey.topics.contains_key(*name)) {
-        return Err(format!("the source has no topic {name} that the link selects"));
+        return Err(SourceError::UnknownTopic(name.clone()).into());
     }
     // Without the source's history, a rewind could truncate records that both clusters have.
     source.add_promotions(&image, &mut survey, &mut notes).await?;
@@ -70,7 +75,7 @@ async fn ask_coordinators(
     host: &LinkHost,
     image: &MetadataImage,
     rewound: Vec<RewoundTopic>,
-) -> Result<Vec<LinkNote>, String> {
+) -> Result<Vec<LinkNote>, ClusterError> {
     let leaders = |image: &MetadataImage| {
         let partitions = image.topic_by_name(OFFSETS_TOPIC).into_iter().flat_map(|it| it.partitions.values());
         Vec::from_iter(partitions.map(|it| (it.leader, it.leader_epoch)))
@@ -78,13 +83,13 @@ async fn ask_coordinators(
     let (before, mut notes) = (leaders(image), Vec::new());
     let request = CommitLinkOffsetsRequest { sender: host.node_id.0, rewound, ..Default::default() };
     for leader in BTreeSet::from_iter(before.iter().map(|(leader, _)| *leader)) {
-        let broker = leader.ok_or_else(|| format!("a partition of {OFFSETS_TOPIC} has no leader"))?;
+        let broker = leader.ok_or(ClusterError::CoordinatorNotAvailable)?;
         let response = host.cluster.commit(broker, request.clone()).await?;
         if let Some(code) = response.group_errors.first() {
-            return Err(format!("broker {broker} responded with {}", ErrorCode::from_code(*code)));
+            return Err(ClusterError::CoordinatorFailed { broker, code: ErrorCode::from_code(*code) });
         }
         let message = "The group has members that have consumed the diverged records. Stop these members.";
         notes.extend(response.waiting_groups.iter().map(|id| note(NoteKind::RewindingGroup, id, message)));
     }
-    if leaders(&host.image()) == before { Ok(notes) } else { Err("a group coordinator has moved".to_owned()) }
+    if leaders(&host.image()) == before { Ok(notes) } else { Err(ClusterError::CoordinatorMoved) }
 }

@@ -10,6 +10,7 @@ use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
+use crate::error::ClusterError;
 use crate::rules::note;
 use crate::rules::pages::pages;
 use crate::rules::progress::link_coordinator;
@@ -57,7 +58,7 @@ impl<'a> Round<'a> {
     }
 
     /// Sends the changes to the controller, and returns its notes.
-    pub async fn send(&self, sync: LinkSync) -> Result<Vec<LinkNote>, String> {
+    pub async fn send(&self, sync: LinkSync) -> Result<Vec<LinkNote>, ClusterError> {
         let mut notes = Vec::new();
         if sync == LinkSync::default() {
             return Ok(notes);

@@ -16,25 +16,26 @@ use raftsman_types::{BrokerId, Counter, TopicId, TopicIdPartition};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
+use crate::error::ClusterError;
 use crate::rules::copy::{Now, PartitionCopy};
 use crate::source::CredentialSettings;
 
-/// Sends requests within this broker's own cluster, as a node. Errors are messages for operators.
+/// Sends requests within this broker's own cluster, as a node.
 pub trait LocalCluster: Send + Sync {
     /// Asks the active controller, and waits until this broker's metadata has the change.
-    fn alter(&self, request: AlterLinkRequest) -> BoxFuture<'_, Result<AlterLinkResponse, String>>;
+    fn alter(&self, request: AlterLinkRequest) -> BoxFuture<'_, Result<AlterLinkResponse, ClusterError>>;
 
     fn describe(
         &self,
         broker: BrokerId,
         request: DescribeLinksRequest,
-    ) -> BoxFuture<'_, Result<DescribeLinksResponse, String>>;
+    ) -> BoxFuture<'_, Result<DescribeLinksResponse, ClusterError>>;
 
     fn commit(
         &self,
         broker: BrokerId,
         request: CommitLinkOffsetsRequest,
-    ) -> BoxFuture<'_, Result<CommitLinkOffsetsResponse, String>>;
+    ) -> BoxFuture<'_, Result<CommitLinkOffsetsResponse, ClusterError>>;
 
     fn group_coordinator(&self, group_id: &str) -> Option<BrokerId>;
 }

@@ -10,6 +10,7 @@ use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkS
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink, LinkNote};
 use tokio::task::JoinSet;
 
+use crate::error::{LinkError, SettingsError, SourceError};
 use crate::rules::note;
 use crate::rules::positions::{first_unexpired, may_start_late};
 use crate::running::{LinkHost, RunningLink};
@@ -150,9 +151,12 @@ impl LinkService {
     ///
     /// # Errors
     /// The settings are invalid, or the source cluster cannot be read.
-    pub fn prepare<'a>(&'a self, request: &'a mut AlterLinkRequest) -> BoxFuture<'a, Result<Vec<AlterNote>, String>> {
+    pub fn prepare<'a>(
+        &'a self,
+        request: &'a mut AlterLinkRequest,
+    ) -> BoxFuture<'a, Result<Vec<AlterNote>, LinkError>> {
         Box::pin(async move {
-            let late = |_| format!("the source cluster did not respond within {} s", CHECK_TIMEOUT.as_secs());
+            let late = |_| SourceError::TimedOut(CHECK_TIMEOUT);
             let reading = async {
                 match LinkAction::from_name(&request.action) {
                     Some(LinkAction::Rewind) => rewind::prepare(&self.host, request).await,
@@ -167,7 +171,7 @@ impl LinkService {
         })
     }
 
-    async fn check(&self, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, String> {
+    async fn check(&self, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, LinkError> {
         request.properties.retain(|property| is_used(&property.key));
         let mut settings = LinkSettings {
             bootstrap_servers: request.bootstrap_servers.to_string(),
@@ -194,7 +198,7 @@ impl LinkService {
             source.add_logs(&mut returning, &|topic| first_unexpired(topic, now)).await?;
         }
         if let start_at @ (-1 | 1..) = request.start_at_ms {
-            features::check_link_option(&image, "a start position")?;
+            features::check_link_option(&image, "a start position").map_err(SettingsError::MetadataVersion)?;
             let new = survey.topics.values_mut().filter(|it| !image.topic_ids.contains_key(&*it.name));
             let mut late: Vec<_> = new.filter(|it| may_start_late(it)).collect();
             source.add_logs(&mut late, &|_| OffsetAt::from_timestamp(start_at)).await?;
@@ -204,7 +208,9 @@ impl LinkService {
             notes.push(note(NoteKind::Group, "", "The source lists no matching groups. The link sees only groups on which its user has the Describe permission."));
         }
         notes.extend(
-            groups.iter().filter_map(|group| Some(note(NoteKind::Group, &group.id, group.offsets.as_ref().err()?))),
+            groups
+                .iter()
+                .filter_map(|group| Some(note(NoteKind::Group, &group.id, &group.offsets.as_ref().err()?.to_string()))),
         );
         let topics = survey.topics.into_values().collect();
         request.sync = LinkSync { source_cluster_id: survey.cluster_id, topics, ..Default::default() };

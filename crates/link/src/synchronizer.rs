@@ -8,6 +8,7 @@ use raftsman_protocol::messages::alter_link::{LinkSync, MirrorUpdate, UpdatedFai
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use raftsman_types::TopicId;
 
+use crate::error::LinkError;
 use crate::late_commits::{LateCommits, promoted_offsets};
 use crate::offsets::{CopiedGroups, OffsetCopier};
 use crate::round::Round;
@@ -48,7 +49,7 @@ impl Synchronizer {
 
     /// The order matters for a promotion: the leaders have stopped before the source's partition
     /// counts and group offsets are read, and the source has not grown afterwards.
-    pub async fn run(&mut self, round: &Round<'_>) -> Result<Synced, String> {
+    pub async fn run(&mut self, round: &Round<'_>) -> Result<Synced, LinkError> {
         let source = Source::of(round.running, self.source.take()).await?;
         let (mut status, mut notes) = (round.status().await, Vec::new());
         let account = Account::of(round.image, &round.running.name, round.link, &source.selection);
@@ -101,7 +102,7 @@ impl Synchronizer {
         survey: &Survey,
         status: &DescribedLink,
         notes: &mut Vec<LinkNote>,
-    ) -> Result<CopiedGroups, String> {
+    ) -> Result<CopiedGroups, LinkError> {
         let has_offsets = |mirror: &Mirror| mirror.state.follows() || mirror.has_switched_cleanly();
         if !round.image.mirrors.values().any(|it| it.link_id == round.link.id && has_offsets(it)) {
             return Ok(CopiedGroups { is_complete: true, ..CopiedGroups::default() });

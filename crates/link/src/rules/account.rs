@@ -18,6 +18,7 @@ use raftsman_types::{Offset, TopicId};
 
 use super::note;
 use super::topics::Selection;
+use crate::error::SourceError;
 
 /// The source's topics.
 #[derive(Default)]
@@ -32,7 +33,7 @@ pub struct Survey {
 }
 
 /// The high watermarks of each topic's partitions in the source, or why they are unknown.
-pub type SourceEnds = BTreeMap<Str, Result<Vec<Offset>, String>>;
+pub type SourceEnds = BTreeMap<Str, Result<Vec<Offset>, SourceError>>;
 
 /// What a link needs its source for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -131,7 +132,7 @@ impl<'a> Account<'a> {
                     let (missing, cause) = self.growth(source, ends);
                     (missing > 0).then(|| growth_note(self.name, self.link, &source.name, cause, missing))
                 }
-                Some(Err(why)) => Some(self.unchecked(&source.name, why)),
+                Some(Err(why)) => Some(self.unchecked(&source.name, &why.to_string())),
                 None => Some(self.unchecked(&source.name, "the source did not respond")),
             });
         }

@@ -13,6 +13,7 @@ use raftsman_replica::{MirrorChange, MirrorLog};
 use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, WallTime};
 
 use super::batches::{agree, filler, have_gap};
+use crate::error::{CopyError, SourceError};
 
 const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
@@ -79,7 +80,7 @@ pub enum CopyEvent {
         end: Offset,
         batches: Vec<RecordBatch>,
     },
-    Error(String),
+    Error(CopyError),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -101,7 +102,7 @@ pub struct PartitionCopy {
     generation: u64,
     source_start: Offset,
     source_end: Offset,
-    error: Option<String>,
+    error: Option<CopyError>,
     retry_at: MonotonicTime,
     /// The source's last response to this leader, or else the start of the leadership.
     responded_at: MonotonicTime,
@@ -181,21 +182,21 @@ impl PartitionCopy {
         has_new_state || was_stopped == self.needs_source()
     }
 
-    pub fn set_leader(&mut self, leader: Result<SourceLeader, String>) {
+    pub fn set_leader(&mut self, leader: Result<SourceLeader, SourceError>) {
         if leader.as_ref().ok() != self.leader.as_ref() {
             self.check_again();
         }
-        self.leader = leader.map_err(|error| self.error = Some(error)).ok();
+        self.leader = leader.map_err(|error| self.error = Some(error.into())).ok();
     }
 
     /// Records why no leader is known. A known leader stays in use while it responds.
-    pub fn lookup_failed(&mut self, error: &str) {
+    pub fn lookup_failed(&mut self, error: &SourceError) {
         if self.leader.is_none() || self.error.is_some() {
-            self.set_leader(Err(error.to_owned()));
+            self.set_leader(Err(error.clone()));
         }
     }
 
-    pub fn back_off(&mut self, now: MonotonicTime, error: String) {
+    pub fn back_off(&mut self, now: MonotonicTime, error: CopyError) {
         (self.error, self.retry_at) = (Some(error), now + RETRY_BACKOFF);
         self.check_again();
     }
@@ -253,7 +254,7 @@ impl PartitionCopy {
             }
             // A new leader may know an old high watermark. Only ListOffsets waits for the current one (KIP-207).
             CopyEvent::Fetched { end, .. } if end < log.end => {
-                Ok(self.step(now, log, CopyEvent::Error("the source's high watermark is behind this copy".to_owned())))
+                Ok(self.step(now, log, CopyEvent::Error(CopyError::SourceBehind)))
             }
             CopyEvent::Fetched { sent, start, end, batches } => {
                 (self.source_start, self.source_end) = (start.max(self.source_start), end);
@@ -391,7 +392,8 @@ impl PartitionCopy {
             (log.leader_epoch.0, log.high_watermark, obstacle.is_none());
         status.lag = if is_fresh { (self.source_end - log.high_watermark).max(0) } else { -1 };
         let is_steady = matches!(self.view.state, LinkState::Following | LinkState::Paused);
-        let (state, message) = match &self.error {
+        let error = self.error.as_ref().map(CopyError::to_string);
+        let (state, message) = match &error {
             _ if is_fresh || !self.needs_source() => (self.view.state.name(), obstacle.filter(|_| !is_steady)),
             Some(error) => ("unavailable", Some(error.as_str())),
             None if !self.has_responded && age > FIRST_RESPONSE_TIMEOUT => ("unavailable", obstacle),

@@ -5,10 +5,11 @@ use raftsman_metadata::{CopyFailure, LinkState, MirrorOffsets};
 use raftsman_protocol::messages::describe_links::DescribedMirrorPartition;
 use raftsman_records::{BatchBuilder, Compression, RecordBatch, empty_batch};
 use raftsman_replica::{MirrorChange, MirrorLog};
-use raftsman_types::{LeaderEpoch, Offset, WallTime};
+use raftsman_types::{ErrorCode, LeaderEpoch, Offset, WallTime};
 
 use super::batches::read_batches;
 use super::copy::{CopyEvent, CopyRequest, CopyView, Now, PartitionCopy, SourceLeader};
+use crate::error::{CopyError, SourceError};
 
 fn batch(offsets: Range<Offset>, value: &str) -> RecordBatch {
     let mut builder = BatchBuilder::new(Compression::None);
@@ -99,7 +100,7 @@ impl Rig {
                     CopyEvent::Bounds { start, end, last: self.copied.last().map(|it| *it.header()) }
                 }
                 Some(CopyRequest::Fetch(offset)) if !(start..=end).contains(&offset) => {
-                    CopyEvent::Error("out of range".into())
+                    CopyEvent::Error(SourceError::Rejected { code: ErrorCode::OffsetOutOfRange }.into())
                 }
                 Some(CopyRequest::Fetch(offset)) => {
                     let batches = self.source.iter().filter(|it| it.last_offset() >= offset).cloned().collect();
@@ -140,7 +141,7 @@ fn every_interruption_is_followed_by_a_comparison_and_a_doubt_changes_nothing() 
     let interruptions: [fn(&mut Rig); 4] = [
         |rig| rig.copy.set_leader(Ok(SourceLeader { broker: 1, epoch: 1 })),
         |rig| rig.change(|view| view.leader_epoch = LeaderEpoch(1)),
-        |rig| rig.copy.back_off(rig.now.monotonic, "disconnected".into()),
+        |rig| rig.copy.back_off(rig.now.monotonic, CopyError::MissingOffsets),
         |rig| [LinkState::Paused, LinkState::Following].into_iter().for_each(|state| rig.enter(state)),
     ];
     let (next, emptied) = (batch(10..12, "c"), RecordBatch::parse(empty_batch(batch(5..10, "b").header())).unwrap());
@@ -273,8 +274,8 @@ fn a_silent_or_failing_source_has_no_lag() {
     rig.wait(11_000);
     assert_eq!((rig.status().lag, rig.status().last_response_age_ms), (-1, 11_000));
     rig.run();
-    rig.copy.back_off(rig.now.monotonic, "refused".into());
-    assert_eq!((rig.status().lag, rig.status().message), (-1, Some("refused".into())));
+    rig.copy.back_off(rig.now.monotonic, CopyError::MissingOffsets);
+    assert_eq!((rig.status().lag, rig.status().message), (-1, Some(CopyError::MissingOffsets.to_string().into())));
 }
 
 #[test]

@@ -9,6 +9,7 @@ use raftsman_settings::{TopicConfig, retention, topic};
 use raftsman_types::is_internal_topic;
 
 use super::note;
+use crate::error::SettingsError;
 
 pub const SCHEMAS_TOPIC: &str = "_schemas";
 
@@ -41,11 +42,10 @@ pub struct Selection {
 }
 
 impl Selection {
-    pub fn of(settings: &LinkSettings) -> Result<Selection, String> {
+    pub fn of(settings: &LinkSettings) -> Result<Selection, SettingsError> {
         let compile = |pattern: &str| {
             let compiled = (!pattern.is_empty()).then(|| NamePattern::new(pattern)).transpose();
-            compiled
-                .map_err(|why| format!("{pattern:?} is not a valid regular expression: {why}. Use .* for any text."))
+            compiled.map_err(|why| SettingsError::InvalidPattern { pattern: pattern.to_owned(), why })
         };
         Ok(Selection {
             topics: compile(&settings.topic_pattern)?,

@@ -9,12 +9,13 @@ use raftsman_config::resolve_placeholders;
 use raftsman_metadata::{MetadataImage, NoteKind, SourceProperties, features};
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkProperty};
 use raftsman_protocol::messages::describe_links::LinkNote;
-use raftsman_settings::node::{LINK_CONFIG_DIR, LINK_CREDENTIALS_KEY, LINK_CREDENTIALS_OLD_KEY, SASL_JAAS_CONFIG};
+use raftsman_settings::node::{LINK_CREDENTIALS_KEY, SASL_JAAS_CONFIG};
 use raftsman_settings::syntax::{Placeholder, jaas};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce};
 use ring::hkdf::{HKDF_SHA256, Salt};
 use ring::rand::{SecureRandom, SystemRandom};
 
+use crate::error::SettingsError;
 use crate::rules::note;
 
 const REFERENCES: &str = SourceProperties::REFERENCES;
@@ -45,12 +46,13 @@ impl CredentialSettings {
         &self,
         image: &MetadataImage,
         request: &mut AlterLinkRequest,
-    ) -> Result<Option<LinkNote>, String> {
+    ) -> Result<Option<LinkNote>, SettingsError> {
         let name = &*request.name;
         let properties: BTreeMap<_, _> =
             request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect();
         if properties.contains_key(REFERENCES) {
-            features::check_link_option(image, "references to config providers")?;
+            features::check_link_option(image, "references to config providers")
+                .map_err(SettingsError::MetadataVersion)?;
         }
         let secrets = secret_keys(&properties).join(", ");
         if secrets.is_empty() {
@@ -64,35 +66,27 @@ impl CredentialSettings {
             );
             return Ok(Some(note(NoteKind::Credentials, "", &message)));
         };
-        features::check_link_option(image, LINK_CREDENTIALS_KEY.name())?;
+        features::check_link_option(image, LINK_CREDENTIALS_KEY.name()).map_err(SettingsError::MetadataVersion)?;
         if secret.chars().count() < SECRET_CHARS_MIN {
-            return Err(format!(
-                "{LINK_CREDENTIALS_KEY} needs at least {SECRET_CHARS_MIN} characters: use `openssl rand -base64 32`"
-            ));
+            return Err(SettingsError::ShortKey { min_chars: SECRET_CHARS_MIN });
         }
         // A new nonce would make an unchanged link look changed.
         let stored = image.links.get(name).and_then(|link| link.settings.properties.0.get(ENCRYPTED));
         let value = match stored.filter(|stored| decrypt(secret, name, stored).as_ref() == Some(&properties)) {
             Some(stored) => stored.clone(),
-            None => encrypt(secret, name, &properties).ok_or("cannot encrypt the credentials")?,
+            None => encrypt(secret, name, &properties).ok_or(SettingsError::Encryption)?,
         };
         request.properties = vec![LinkProperty { key: ENCRYPTED.into(), value: value.into() }];
         Ok(None)
     }
 
     /// Decrypts stored properties, and resolves their references. Reads files, and so blocks.
-    pub(super) fn open(&self, link: &str, stored: &SourceProperties) -> Result<SourceProperties, String> {
-        let undecryptable = || {
-            format!(
-                "this broker cannot decrypt the link's credentials: set {LINK_CREDENTIALS_KEY} or \
-                 {LINK_CREDENTIALS_OLD_KEY} to the key that encrypted them, or run `raftsman link create` again"
-            )
-        };
+    pub(super) fn open(&self, link: &str, stored: &SourceProperties) -> Result<SourceProperties, SettingsError> {
         let mut properties = match stored.0.get(ENCRYPTED) {
             None => stored.0.clone(),
             Some(text) => {
                 let mut secrets = self.key.iter().chain(&self.old_key);
-                secrets.find_map(|secret| decrypt(secret, link, text)).ok_or_else(undecryptable)?
+                secrets.find_map(|secret| decrypt(secret, link, text)).ok_or(SettingsError::Decryption)?
             }
         };
         if properties.remove(REFERENCES).is_some() {
@@ -101,10 +95,10 @@ impl CredentialSettings {
         Ok(SourceProperties(properties))
     }
 
-    fn resolve(&self, properties: &mut BTreeMap<String, String>) -> Result<(), String> {
+    fn resolve(&self, properties: &mut BTreeMap<String, String>) -> Result<(), SettingsError> {
         let mut providers = vec![("env", "EnvVar", "allowlist.pattern", format!("{VARIABLE_PREFIX}.*"))];
         if let Some(dir) = self.config_dir.as_ref().filter(|dir| !dir.as_os_str().is_empty()) {
-            let dir = std::path::absolute(dir).map_err(|error| format!("{LINK_CONFIG_DIR}: {error}"))?;
+            let dir = std::path::absolute(dir).map_err(|error| SettingsError::ConfigDir(error.into()))?;
             let files = [("file", "File"), ("dir", "Directory"), ("directory", "Directory")];
             providers.extend(files.map(|(name, class)| (name, class, "allowed.paths", dir.display().to_string())));
         }
@@ -114,12 +108,8 @@ impl CredentialSettings {
             properties.insert(format!("config.providers.{name}.class"), format!("{class}ConfigProvider"));
             properties.insert(format!("config.providers.{name}.param.{parameter}"), allowed);
         }
-        resolve_placeholders(properties).map_err(|why| {
-            format!(
-                "{why}. Brokers resolve references only to variables named {VARIABLE_PREFIX}*, and to files below \
-                 {LINK_CONFIG_DIR}"
-            )
-        })?;
+        resolve_placeholders(properties)
+            .map_err(|why| SettingsError::UnresolvedReference { why, prefix: VARIABLE_PREFIX })?;
         properties.retain(|key, _| !key.starts_with("config.providers"));
         Ok(())
     }
@@ -183,10 +173,10 @@ mod tests {
                 CredentialSettings { config_dir: None, key: Some(key.into()), old_key: Some(old_key.into()) };
             settings.open(link, &SourceProperties(properties(&[(ENCRYPTED, text)]))).map(|it| it.0)
         };
-        assert_eq!(open("first", "other", "east", &text), Ok(clear.clone()));
-        assert_eq!(open("second", "first", "east", &text), Ok(clear));
+        assert_eq!(open("first", "other", "east", &text).unwrap(), clear);
+        assert_eq!(open("second", "first", "east", &text).unwrap(), clear);
         for (key, link, text) in [("second", "east", &*text), ("first", "west", &text), ("first", "east", &text[4..])] {
-            assert!(open(key, "other", link, text).unwrap_err().contains("link.credentials.key"));
+            assert!(open(key, "other", link, text).unwrap_err().to_string().contains("link.credentials.key"));
         }
     }
 
@@ -225,7 +215,7 @@ mod tests {
         assert_eq!(open(inside, Some(&allowed)).unwrap().0, properties(&[("ssl.key.password", "b")]));
         assert!(open(inside, None).is_err());
         for outside in ["${file:ROOT/secret:password}", "${dir:ROOT/links/..:secret}", "${env:PATH}"] {
-            assert!(open(outside, Some(&allowed)).unwrap_err().contains("does not allow"), "{outside}");
+            assert!(open(outside, Some(&allowed)).unwrap_err().to_string().contains("does not allow"), "{outside}");
         }
     }
 }

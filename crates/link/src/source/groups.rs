@@ -9,7 +9,8 @@ use raftsman_protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
 use raftsman_protocol::messages::offset_fetch::OffsetFetchRequest;
 use raftsman_types::{ErrorCode, Offset};
 
-use super::{Source, failed, source_error};
+use super::Source;
+use crate::error::SourceError;
 use crate::rules::note;
 
 const LIST_GROUPS_VERSION: i16 = 5;
@@ -22,7 +23,7 @@ pub(crate) struct SourceGroup {
     pub id: Str,
     pub is_share: bool,
     pub has_members: bool,
-    pub offsets: Result<Vec<SourceOffset>, String>,
+    pub offsets: Result<Vec<SourceOffset>, SourceError>,
     /// How many records a share group has acknowledged after its `offsets`.
     pub redelivered: i64,
 }
@@ -37,8 +38,12 @@ pub(crate) struct SourceOffset {
 
 impl Source {
     /// The selected groups of all brokers that respond. Each other broker gets a note.
-    pub async fn groups(&self, require_stable: bool, notes: &mut Vec<LinkNote>) -> Result<Vec<SourceGroup>, String> {
-        let metadata = self.client.refresh(self.client.metadata().version, &[]).await.map_err(failed)?;
+    pub async fn groups(
+        &self,
+        require_stable: bool,
+        notes: &mut Vec<LinkNote>,
+    ) -> Result<Vec<SourceGroup>, SourceError> {
+        let metadata = self.client.refresh(self.client.metadata().version, &[]).await?;
         let asked: Vec<_> = metadata.brokers.keys().map(|id| self.groups_of(*id, require_stable)).collect();
         let mut groups = Vec::new();
         for (listed, id) in join_all(asked).await.into_iter().zip(metadata.brokers.keys()) {
@@ -48,7 +53,9 @@ impl Source {
                     let message = "The group is excluded from the link.";
                     notes.extend(excluded.iter().map(|id| note(NoteKind::ExcludedGroup, id, message)));
                 }
-                Err(error) => notes.push(note(NoteKind::Unreachable, &format!("source broker {id}"), &error)),
+                Err(error) => {
+                    notes.push(note(NoteKind::Unreachable, &format!("source broker {id}"), &error.to_string()))
+                }
             }
         }
         for group in groups.iter().filter(|group| group.redelivered > 0 && !group.has_members) {
@@ -63,12 +70,11 @@ impl Source {
     }
 
     /// The selected groups of one broker, and the IDs of its excluded groups.
-    async fn groups_of(&self, broker: i32, require_stable: bool) -> Result<(Vec<SourceGroup>, Vec<Str>), String> {
-        let connection = self.client.connection(broker, Lane::Ordinary).await.map_err(failed)?;
-        let mut listed =
-            connection.request(&ListGroupsRequest::default(), LIST_GROUPS_VERSION).await.map_err(failed)?;
+    async fn groups_of(&self, broker: i32, require_stable: bool) -> Result<(Vec<SourceGroup>, Vec<Str>), SourceError> {
+        let connection = self.client.connection(broker, Lane::Ordinary).await?;
+        let mut listed = connection.request(&ListGroupsRequest::default(), LIST_GROUPS_VERSION).await?;
         if listed.error_code != 0 {
-            return Err(source_error(listed.error_code));
+            return Err(SourceError::from_code(listed.error_code));
         }
         listed.groups.retain(|group| self.selection.has_group(&group.group_id));
         let excluded = listed.groups.extract_if(.., |group| self.selection.excludes_group(&group.group_id));
@@ -102,13 +108,13 @@ async fn committed_offsets(
     connection: &Connection,
     group_id: &Str,
     require_stable: bool,
-) -> Result<Vec<SourceOffset>, String> {
-    let version = connection.version_of::<OffsetFetchRequest>(OFFSET_FETCH_VERSION).map_err(failed)?;
+) -> Result<Vec<SourceOffset>, SourceError> {
+    let version = connection.version_of::<OffsetFetchRequest>(OFFSET_FETCH_VERSION)?;
     let require_stable = require_stable && version == OFFSET_FETCH_VERSION;
     let request = OffsetFetchRequest { group_id: group_id.clone(), topics: None, require_stable, ..Default::default() };
-    let response = connection.request(&request, version).await.map_err(failed)?;
+    let response = connection.request(&request, version).await?;
     if response.error_code != 0 {
-        return Err(source_error(response.error_code));
+        return Err(SourceError::from_code(response.error_code));
     }
     let mut offsets = Vec::new();
     for topic in response.topics {
@@ -117,7 +123,7 @@ async fn committed_offsets(
                 ErrorCode::None if partition.committed_offset < 0 => continue,
                 ErrorCode::None => Some(partition.committed_offset),
                 ErrorCode::UnstableOffsetCommit => None,
-                _ => return Err(source_error(partition.error_code)),
+                _ => return Err(SourceError::from_code(partition.error_code)),
             };
             let metadata = partition.metadata.map(|text| text.detached());
             offsets.push(SourceOffset {

@@ -6,7 +6,8 @@ use raftsman_client::OffsetAt;
 use raftsman_protocol::messages::alter_link::{SourceLog, SourceTopic};
 use raftsman_types::{Offset, TopicPartition};
 
-use super::{Source, failed};
+use super::Source;
+use crate::error::SourceError;
 
 impl Source {
     /// Adds the `logs` of each topic. `first_wanted` says where the records that matter begin.
@@ -14,7 +15,7 @@ impl Source {
         &self,
         topics: &mut [&mut SourceTopic],
         first_wanted: &(dyn Fn(&SourceTopic) -> OffsetAt + Sync),
-    ) -> Result<(), String> {
+    ) -> Result<(), SourceError> {
         let (mut all, mut by_time) = (Vec::new(), BTreeMap::<i64, Vec<_>>::new());
         for topic in topics.iter() {
             all.extend(partitions(topic));
@@ -29,7 +30,7 @@ impl Source {
         for topic in topics {
             for at in partitions(topic) {
                 let (Some(&start), Some(&end)) = (starts.get(&at), ends.get(&at)) else {
-                    return Err(format!("the source did not report the offsets of {at}"));
+                    return Err(SourceError::MissingOffsets(at));
                 };
                 topic.logs.push(SourceLog { start, first_wanted: firsts.get(&at).copied().unwrap_or(end), end });
             }
@@ -42,10 +43,10 @@ impl Source {
         &self,
         partitions: Vec<TopicPartition>,
         wanted: OffsetAt,
-    ) -> Result<BTreeMap<TopicPartition, Offset>, String> {
+    ) -> Result<BTreeMap<TopicPartition, Offset>, SourceError> {
         let mut offsets = BTreeMap::new();
         for (at, listed) in self.client.list_offsets(partitions, wanted).await {
-            offsets.extend(listed.map_err(failed)?.map(|listed| (at, listed.offset)));
+            offsets.extend(listed?.map(|listed| (at, listed.offset)));
         }
         Ok(offsets)
     }

@@ -12,16 +12,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_client::{Client, ClientError, ClientOptions};
+use raftsman_client::{Client, ClientOptions};
 use raftsman_config::join_host_port;
 use raftsman_metadata::LinkSettings;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
-use raftsman_types::ErrorCode;
 
 pub use self::credentials::CredentialSettings;
 pub(crate) use self::groups::{SourceGroup, SourceOffset};
 pub(crate) use self::properties::is_used;
+use crate::error::{SettingsError, SourceError};
 use crate::rules::topics::Selection;
 use crate::running::{LinkHost, RunningLink, blocking};
 
@@ -37,39 +37,25 @@ pub(crate) struct Source {
     addresses: Arc<Mutex<Vec<String>>>,
 }
 
-pub(crate) fn source_error(code: i16) -> String {
-    let code = ErrorCode::from_code(code);
-    let remedy = match code {
-        ErrorCode::TopicAuthorizationFailed => ": grant the link's user Read and DescribeConfigs on the topic",
-        ErrorCode::GroupAuthorizationFailed => ": grant the link's user Describe on the group",
-        _ => "",
-    };
-    format!("the source responded with {code}{remedy}")
-}
-
-fn failed(error: ClientError) -> String {
-    format!("a request to the source cluster failed: {error}")
-}
-
 /// Reads the link's keystores and referenced secrets again.
 pub(crate) async fn client_options(
     host: &LinkHost,
     name: &str,
     settings: &LinkSettings,
-) -> Result<ClientOptions, String> {
+) -> Result<ClientOptions, SettingsError> {
     let (name, properties, credentials) = (name.to_owned(), settings.properties.clone(), host.credentials.clone());
     blocking(move || properties::client_options(&name, &properties, &credentials)).await
 }
 
 impl Source {
-    pub async fn connect(host: &LinkHost, name: &str, settings: &LinkSettings) -> Result<Source, String> {
+    pub async fn connect(host: &LinkHost, name: &str, settings: &LinkSettings) -> Result<Source, SourceError> {
         let (selection, options) = (Selection::of(settings)?, client_options(host, name, settings).await?);
-        let client = Client::connect(&settings.bootstrap_servers, options).await.map_err(failed)?;
+        let client = Client::connect(&settings.bootstrap_servers, options).await?;
         Ok(Source { client, selection, cluster_id: None, addresses: Arc::default() })
     }
 
     /// The `kept` client, or a new one.
-    pub async fn of(link: &RunningLink, kept: Option<Source>) -> Result<Source, String> {
+    pub async fn of(link: &RunningLink, kept: Option<Source>) -> Result<Source, SourceError> {
         if let Some(kept) = kept {
             return Ok(kept);
         }
@@ -83,9 +69,13 @@ impl Source {
     }
 
     /// The named topics, or all topics.
-    pub async fn metadata(&self, names: Option<Vec<Str>>, with_permissions: bool) -> Result<MetadataResponse, String> {
-        let connection = self.client.any_connection().await.map_err(failed)?;
-        let version = connection.version_of::<MetadataRequest>(METADATA_VERSION).map_err(failed)?;
+    pub async fn metadata(
+        &self,
+        names: Option<Vec<Str>>,
+        with_permissions: bool,
+    ) -> Result<MetadataResponse, SourceError> {
+        let connection = self.client.any_connection().await?;
+        let version = connection.version_of::<MetadataRequest>(METADATA_VERSION)?;
         let topic = |name| MetadataRequestTopic { name: Some(name), ..Default::default() };
         let request = MetadataRequest {
             topics: names.map(|names| names.into_iter().map(topic).collect()),
@@ -93,14 +83,15 @@ impl Source {
             include_topic_authorized_operations: with_permissions && version >= AUTHORIZED_OPERATIONS_FROM,
             ..Default::default()
         };
-        let response = connection.request_slow(&request, version, METADATA_TIMEOUT).await.map_err(failed)?;
+        let response = connection.request_slow(&request, version, METADATA_TIMEOUT).await?;
         let (address, found) = (connection.address(), response.cluster_id.as_deref().unwrap_or_default());
         match self.cluster_id.as_deref() {
-            _ if response.brokers.is_empty() => Err(format!("{address} has not joined the source cluster yet")),
-            Some(expected) if expected != found => Err(format!(
-                "{address} belongs to cluster {found}, but the link follows cluster {expected}: run `raftsman link \
-                 create` with the right address, or fail over"
-            )),
+            _ if response.brokers.is_empty() => Err(SourceError::UnregisteredBroker { address: address.to_owned() }),
+            Some(expected) if expected != found => Err(SourceError::InconsistentClusterId {
+                address: address.to_owned(),
+                found: found.to_owned(),
+                expected: expected.to_owned(),
+            }),
             _ => {
                 *self.addresses.lock() =
                     response.brokers.iter().map(|it| join_host_port(&it.host, it.port as u16)).collect();

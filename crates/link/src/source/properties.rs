@@ -10,6 +10,7 @@ use raftsman_settings::node;
 use raftsman_settings::syntax::jaas;
 
 use super::credentials::CredentialSettings;
+use crate::error::SettingsError;
 
 const CLIENT_ID: &str = "client.id";
 const REQUEST_TIMEOUT: &str = "request.timeout.ms";
@@ -28,24 +29,24 @@ pub(super) fn client_options(
     link: &str,
     stored: &SourceProperties,
     credentials: &CredentialSettings,
-) -> Result<ClientOptions, String> {
+) -> Result<ClientOptions, SettingsError> {
     let (properties, config_dir) = (&credentials.open(link, stored)?, credentials.config_dir.as_deref());
     let login = login_module(properties)?;
     let property = |key: &str| {
         if key == node::SASL_JAAS_CONFIG.name() { Some(login.to_owned()) } else { properties.0.get(key).cloned() }
     };
     // The options of a login module can name the stores for an OAuth provider.
-    let modules = jaas::parse(login).map_err(|why| format!("sasl.jaas.config: {why}"))?;
+    let modules = jaas::parse(login).map_err(SettingsError::InvalidJaasConfig)?;
     for (key, value) in properties.0.iter().chain(modules.iter().flat_map(|module| &module.options)) {
         check_file(key, value, config_dir)?;
     }
-    let millis = |key: &str, default: u32| match property(key).map_or(Ok(default), |text| text.trim().parse()) {
+    let millis = |key: &'static str, default: u32| match property(key).map_or(Ok(default), |text| text.trim().parse()) {
         Ok(ms @ 1..) => Ok(Duration::from_millis(ms.into())),
-        _ => Err(format!("{key} must be a positive number of milliseconds")),
+        _ => Err(SettingsError::InvalidTimeout { key }),
     };
     Ok(ClientOptions {
         client_id: property(CLIENT_ID).unwrap_or_else(|| format!("raftsman-link-{link}")),
-        security: client_security(&format!("cluster link {link}"), &property)?,
+        security: client_security(&format!("cluster link {link}"), &property).map_err(SettingsError::Security)?,
         connect_timeout: millis(CONNECT_TIMEOUT, 5_000)?,
         request_timeout: millis(REQUEST_TIMEOUT, 30_000)?,
         ..ClientOptions::default()
@@ -53,19 +54,19 @@ pub(super) fn client_options(
 }
 
 /// Without a login module of its own, the link would send the credentials in the broker's JAAS file.
-fn login_module(properties: &SourceProperties) -> Result<&str, String> {
+fn login_module(properties: &SourceProperties) -> Result<&str, SettingsError> {
     let text = |key: &str| properties.0.get(key).map_or("", |value| value.trim());
     let needs_password = text("security.protocol").to_ascii_uppercase().starts_with("SASL")
         && !text("sasl.mechanism").eq_ignore_ascii_case("OAUTHBEARER");
     match text(node::SASL_JAAS_CONFIG.name()) {
-        "" if needs_password => Err("a link reads no JAAS file: set sasl.jaas.config in --source-config".to_owned()),
+        "" if needs_password => Err(SettingsError::MissingJaasConfig),
         "" => Ok("org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;"),
         module => Ok(module),
     }
 }
 
 /// Otherwise a link could send any file of the broker as a token, or authenticate with the broker's key.
-fn check_file(key: &str, value: &str, config_dir: Option<&Path>) -> Result<(), String> {
+fn check_file(key: &str, value: &str, config_dir: Option<&Path>) -> Result<(), SettingsError> {
     let path = match value.trim().strip_prefix("file:") {
         Some(url) if key.ends_with(".url") => url.strip_prefix("//").unwrap_or(url).replace("%20", " "),
         _ if !value.is_empty() && (key.ends_with(".location") || key.starts_with("-D")) => value.to_owned(),
@@ -75,10 +76,7 @@ fn check_file(key: &str, value: &str, config_dir: Option<&Path>) -> Result<(), S
     if stays_inside && config_dir.is_some_and(|dir| !dir.as_os_str().is_empty() && Path::new(&path).starts_with(dir)) {
         return Ok(());
     }
-    Err(format!(
-        "{key} names a file outside of {0}: set {0} on every broker, and put the file in that directory",
-        node::LINK_CONFIG_DIR
-    ))
+    Err(SettingsError::FileOutsideConfigDir { key: key.to_owned() })
 }
 
 #[cfg(test)]
@@ -104,7 +102,7 @@ mod tests {
                 ("/links2/a", Some("/links")),
             ] {
                 assert!(
-                    check(key, &form.replace("PATH", path), dir).unwrap_err().contains("link.config.dir"),
+                    check(key, &form.replace("PATH", path), dir).unwrap_err().to_string().contains("link.config.dir"),
                     "{key} {path}"
                 );
             }

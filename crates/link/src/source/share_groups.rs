@@ -14,7 +14,8 @@ use raftsman_protocol::messages::read_share_group_state::{
 use raftsman_types::{ErrorCode, Offset, TopicPartition};
 use tokio::time::timeout;
 
-use super::{Source, SourceOffset, failed, source_error};
+use super::{Source, SourceOffset};
+use crate::error::SourceError;
 
 const FIND_COORDINATOR_VERSION: i16 = 6;
 const SHARE_KEY_TYPE: i8 = 2;
@@ -31,15 +32,15 @@ impl Source {
         &self,
         group: &Str,
         has_members: bool,
-    ) -> Result<(Vec<SourceOffset>, i64), String> {
-        let mut stored = self.client.share_offsets(group).await.map_err(failed)?;
+    ) -> Result<(Vec<SourceOffset>, i64), SourceError> {
+        let mut stored = self.client.share_offsets(group).await?;
         let is_copied = |topic: &str| self.selection.has_topic(topic) && !self.selection.excludes_topic(topic);
         stored.retain(|at, it| it.start.is_some() && it.lag.is_some() && is_copied(&at.topic));
         // A lag of 0 proves something only about a log end that was read before it.
         let ends = timeout(LIST_OFFSETS_TIMEOUT, self.offsets(stored.into_keys().collect(), OffsetAt::Latest)).await;
-        let ends = ends.map_err(|_| "the source did not report the ends of the group's partitions")??;
+        let ends = ends.map_err(|_| SourceError::MissingGroupEndOffsets)??;
         let (mut offsets, mut redelivered) = (Vec::new(), 0);
-        for (at, stored) in self.client.share_offsets(group).await.map_err(failed)? {
+        for (at, stored) in self.client.share_offsets(group).await? {
             let Some(mut start) = stored.start else { continue };
             if let Some((lag, end)) = stored.lag.zip(ends.get(&at).copied()).filter(|(lag, end)| start + lag < *end) {
                 if lag == 0 {
@@ -61,26 +62,26 @@ impl Source {
         group: &Str,
         at: &TopicPartition,
         leader_epoch: i32,
-    ) -> Result<Option<PartitionResult>, String> {
+    ) -> Result<Option<PartitionResult>, SourceError> {
         let metadata = self.metadata(Some(vec![Str::copy_from(&at.topic)]), false).await?;
         let Some(topic_id) = metadata.topics.first().map(|topic| topic.topic_id) else { return Ok(None) };
         let coordinator_keys = vec![format!("{group}:{topic_id}:{}", at.partition).into()];
         let request = FindCoordinatorRequest { key_type: SHARE_KEY_TYPE, coordinator_keys, ..Default::default() };
-        let connection = self.client.any_connection().await.map_err(failed)?;
-        let found = connection.request(&request, FIND_COORDINATOR_VERSION).await.map_err(failed)?.coordinators.pop();
+        let connection = self.client.any_connection().await?;
+        let found = connection.request(&request, FIND_COORDINATOR_VERSION).await?.coordinators.pop();
         let Some(coordinator) = found.filter(|it| it.error_code != ErrorCode::ClusterAuthorizationFailed.code()) else {
             return Ok(None);
         };
         if coordinator.error_code != 0 {
-            return Err(source_error(coordinator.error_code));
+            return Err(SourceError::from_code(coordinator.error_code));
         }
         let partitions = vec![PartitionData { partition: at.partition, leader_epoch }];
         let request = ReadShareGroupStateRequest {
             group_id: group.clone(),
             topics: vec![ReadStateData { topic_id, partitions }],
         };
-        let connection = self.client.connection(coordinator.node_id, Lane::Ordinary).await.map_err(failed)?;
-        let results = connection.request(&request, 0).await.map_err(failed)?.results;
+        let connection = self.client.connection(coordinator.node_id, Lane::Ordinary).await?;
+        let results = connection.request(&request, 0).await?.results;
         // The stored start offset is a safe substitute, and a note reports the difference.
         Ok(results.into_iter().flat_map(|topic| topic.partitions).find(|it| it.error_code == 0 && it.start_offset >= 0))
     }

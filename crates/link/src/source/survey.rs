@@ -8,7 +8,8 @@ use raftsman_protocol::messages::describe_configs::{DescribeConfigsRequest, Desc
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, LinkNote};
 use raftsman_types::{ErrorCode, TopicId};
 
-use super::{Source, failed, source_error};
+use super::Source;
+use crate::error::SourceError;
 use crate::rules::account::Survey;
 use crate::rules::note;
 use crate::rules::positions::may_rewind;
@@ -21,13 +22,14 @@ impl Survey {
     fn skip(&mut self, name: &str, code: i16, notes: &mut Vec<LinkNote>) {
         let is_denied = code == ErrorCode::TopicAuthorizationFailed.code();
         self.topics.remove(name);
-        notes.push(note(if is_denied { NoteKind::Permission } else { NoteKind::Topic }, name, &source_error(code)));
+        let kind = if is_denied { NoteKind::Permission } else { NoteKind::Topic };
+        notes.push(note(kind, name, &SourceError::from_code(code).to_string()));
     }
 }
 
 impl Source {
     /// `mirrored` is sorted. Those topics are included even if the pattern no longer matches them.
-    pub async fn survey(&self, mirrored: &[Str], notes: &mut Vec<LinkNote>) -> Result<Survey, String> {
+    pub async fn survey(&self, mirrored: &[Str], notes: &mut Vec<LinkNote>) -> Result<Survey, SourceError> {
         let all = self.metadata(None, false).await?;
         let mut survey = Survey { cluster_id: all.cluster_id.unwrap_or_default().detached(), ..Default::default() };
         let mut names = mirrored.to_vec();
@@ -67,7 +69,7 @@ impl Source {
                 _ => survey.skip(&name, topic.error_code, notes),
             }
         }
-        self.add_settings(&mut survey, notes).await.map_err(failed)?;
+        self.add_settings(&mut survey, notes).await?;
         Ok(survey)
     }
 
@@ -99,15 +101,17 @@ impl Source {
         settings: &LinkSettings,
         sync: &mut LinkSync,
         notes: &mut Vec<LinkNote>,
-    ) -> Result<(), String> {
+    ) -> Result<(), SourceError> {
         let mut skip = |kind, permission: &str, error: ClientError| {
-            error.code().ok_or_else(|| failed(error.clone()))?;
+            if error.code().is_none() {
+                return Err(error);
+            }
             notes.push(note(
                 kind,
                 "",
                 &format!("Not copied: {error}. The link's user needs {permission} on the source cluster."),
             ));
-            Ok::<(), String>(())
+            Ok(())
         };
         let mut lacks_authorizer = false;
         if settings.copies_acls {
@@ -167,7 +171,7 @@ impl Source {
         image: &MetadataImage,
         survey: &mut Survey,
         notes: &mut Vec<LinkNote>,
-    ) -> Result<(), String> {
+    ) -> Result<(), SourceError> {
         if !survey.topics.keys().any(|name| may_rewind(image, name)) {
             return Ok(());
         }
@@ -181,7 +185,7 @@ impl Source {
                 notes.push(note(NoteKind::Permission, "", "To continue topics that were promoted from this cluster, the link's user needs Describe on the source cluster."));
                 Vec::new()
             }
-            links => links.map_err(failed)?,
+            links => links?,
         };
         for mirror in links.iter().flat_map(|link| &link.topics) {
             let Some(topic) = survey.topics.get_mut(&mirror.name) else { continue };

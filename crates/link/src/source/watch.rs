@@ -7,7 +7,8 @@ use raftsman_protocol::messages::alter_link::SourceTopic;
 use raftsman_protocol::messages::describe_links::DescribedLink;
 use raftsman_types::{ErrorCode, TopicPartition};
 
-use super::{Source, failed};
+use super::Source;
+use crate::error::SourceError;
 use crate::rules::account::SourceEnds;
 
 /// A partition without a leader must not delay the rest of a round for longer.
@@ -24,8 +25,7 @@ impl Source {
         let listed = tokio::time::timeout(LIST_OFFSETS_TIMEOUT, self.client.list_offsets(partitions, OffsetAt::Latest));
         let mut ends = SourceEnds::new();
         for (at, listed) in listed.await.unwrap_or_default() {
-            let end =
-                listed.map_err(failed).and_then(|it| it.ok_or_else(|| "a partition has no end offset".to_owned()));
+            let end = listed.map_err(SourceError::Request).and_then(|it| it.ok_or(SourceError::MissingEndOffset));
             match (ends.entry(at.topic.to_string().into()).or_insert(Ok(Vec::new())), end) {
                 (Ok(known), Ok(end)) => known.push(end.offset),
                 (topic, Err(error)) => *topic = Err(error),
@@ -36,10 +36,10 @@ impl Source {
     }
 
     /// The source's own links. None are known if it is not Raftsman, or does not show them to the link's user.
-    pub async fn links(&self) -> Result<Vec<DescribedLink>, String> {
+    pub async fn links(&self) -> Result<Vec<DescribedLink>, SourceError> {
         self.client.describe_links(None).await.or_else(|error| match error.code() {
             Some(ErrorCode::UnsupportedVersion | ErrorCode::ClusterAuthorizationFailed) => Ok(Vec::new()),
-            _ => Err(failed(error)),
+            _ => Err(error.into()),
         })
     }
 }

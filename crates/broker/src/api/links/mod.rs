@@ -5,10 +5,11 @@ pub(super) mod commit_offsets;
 pub(super) mod describe;
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_coordinator::groups::Groups;
-use raftsman_link::{CredentialSettings, LinkHost, LinkService, LocalCluster};
+use raftsman_link::{ClusterError, CredentialSettings, LinkHost, LinkService, LocalCluster};
 use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, CommitLinkOffsetsResponse};
@@ -54,17 +55,25 @@ struct OwnCluster {
     peers: Peers,
 }
 
-fn check(code: i16, message: Option<&str>) -> Result<(), String> {
-    if code == 0 { Ok(()) } else { Err(message.unwrap_or(ErrorCode::from_code(code).name()).to_owned()) }
+fn check(code: i16, message: Option<&str>) -> Result<(), ClusterError> {
+    match ErrorCode::from_code(code) {
+        ErrorCode::None => Ok(()),
+        code => Err(ClusterError::Rejected { code, message: message.unwrap_or(code.name()).to_owned() }),
+    }
+}
+
+fn no_response(error: impl std::error::Error + Send + Sync + 'static) -> ClusterError {
+    ClusterError::NoResponse(Arc::new(error))
 }
 
 impl LocalCluster for OwnCluster {
-    fn alter(&self, request: AlterLinkRequest) -> BoxFuture<'_, Result<AlterLinkResponse, String>> {
+    fn alter(&self, request: AlterLinkRequest) -> BoxFuture<'_, Result<AlterLinkResponse, ClusterError>> {
         Box::pin(async move {
             let asked = ask_controller(&self.controller, &Caller::NODE, false, &request, 0, WRITE_TIMEOUT).await;
-            let (response, version) = asked
-                .map_err(|error| error.to_string())?
-                .map_err(|it| it.message.map_or_else(|| it.code.to_string(), String::from))?;
+            let (response, version) = asked.map_err(no_response)?.map_err(|it| ClusterError::Rejected {
+                code: it.code,
+                message: it.message.map_or_else(|| it.code.to_string(), String::from),
+            })?;
             self.metadata.wait_for_version(version, WRITE_TIMEOUT).await;
             check(response.error_code, response.error_message.as_deref()).map(|()| response)
         })
@@ -74,10 +83,9 @@ impl LocalCluster for OwnCluster {
         &self,
         broker: BrokerId,
         request: DescribeLinksRequest,
-    ) -> BoxFuture<'_, Result<DescribeLinksResponse, String>> {
+    ) -> BoxFuture<'_, Result<DescribeLinksResponse, ClusterError>> {
         Box::pin(async move {
-            let response =
-                self.peers.ask(broker, &request, 0, REPORT_TIMEOUT).await.map_err(|error| error.to_string())?;
+            let response = self.peers.ask(broker, &request, 0, REPORT_TIMEOUT).await.map_err(no_response)?;
             check(response.error_code, None).map(|()| response)
         })
     }
@@ -86,10 +94,9 @@ impl LocalCluster for OwnCluster {
         &self,
         broker: BrokerId,
         request: CommitLinkOffsetsRequest,
-    ) -> BoxFuture<'_, Result<CommitLinkOffsetsResponse, String>> {
+    ) -> BoxFuture<'_, Result<CommitLinkOffsetsResponse, ClusterError>> {
         Box::pin(async move {
-            let response =
-                self.peers.ask(broker, &request, 0, WRITE_TIMEOUT).await.map_err(|error| error.to_string())?;
+            let response = self.peers.ask(broker, &request, 0, WRITE_TIMEOUT).await.map_err(no_response)?;
             check(response.error_code, None).map(|()| response)
         })
     }
