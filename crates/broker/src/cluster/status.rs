@@ -71,7 +71,7 @@ impl BrokerStatus {
     }
 
     /// Whether the image has a registration of this process.
-    pub(crate) fn is_registered_in(&self, image: &MetadataImage) -> bool {
+    pub fn is_registered_in(&self, image: &MetadataImage) -> bool {
         image.broker(self.node_id).is_some_and(|broker| broker.incarnation == self.incarnation)
     }
 

@@ -7,13 +7,13 @@ mod basic;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::FutureExt;
+use futures::future::{BoxFuture, Shared};
 use parking_lot::Mutex;
 use raftsman_broker::api::BrokerState;
-use raftsman_broker::metadata_is_current;
 use raftsman_metadata::MetadataImage;
 use raftsman_net::SaslServer;
 use raftsman_types::{Caller, ScramCredential, ScramMechanism};
-use tokio::sync::watch;
 
 use self::attempts::Attempts;
 pub(crate) use self::basic::BasicLogins;
@@ -56,15 +56,18 @@ pub(crate) struct Passwords {
     /// The listeners whose users may log in.
     listeners: Vec<Arc<SaslServer>>,
     attempts: Mutex<Attempts>,
-    /// `None` if no listener takes its users from the metadata.
-    knows_users: Option<watch::Receiver<bool>>,
+    /// Completes when the metadata is current. `None` if no listener takes its users from there.
+    knows_users: Option<Shared<BoxFuture<'static, bool>>>,
 }
 
 impl Passwords {
     pub fn new(broker: &BrokerState) -> Passwords {
         let with_users = broker.config.listeners.iter().filter_map(|listener| listener.security.sasl.clone());
         let listeners: Vec<_> = with_users.filter(|it| it.takes_passwords()).collect();
-        let knows_users = listeners.iter().any(|it| it.has_scram()).then(|| metadata_is_current(broker));
+        let mut images = broker.metadata.subscribe();
+        let status = broker.broker_status.clone();
+        let is_current = async move { images.wait_for(|image| status.is_registered_in(image)).await.is_ok() };
+        let knows_users = listeners.iter().any(|it| it.has_scram()).then(|| is_current.boxed().shared());
         Passwords { listeners, attempts: Mutex::default(), knows_users }
     }
 
@@ -80,9 +83,9 @@ impl Passwords {
 
     /// Call this before reading a [`Credential`].
     pub async fn wait_for_users(&self) {
-        if let Some(mut knows_users) = self.knows_users.clone() {
+        if let Some(knows_users) = self.knows_users.clone() {
             // `check` reports it if the users are still unknown.
-            let _ = tokio::time::timeout(USERS_TIMEOUT, knows_users.wait_for(|knows| *knows)).await;
+            let _ = tokio::time::timeout(USERS_TIMEOUT, knows_users).await;
         }
     }
 
@@ -91,7 +94,7 @@ impl Passwords {
         let attempt = self.attempts.lock().begin(address, Instant::now());
         let attempt = attempt.map_err(|wait| Rejection::TooMany { seconds: wait.as_secs() + 1 })?;
         let listener = caller.listener.as_deref().unwrap_or_default();
-        let knows_users = self.knows_users.as_ref().is_none_or(|knows| *knows.borrow());
+        let knows_users = self.knows_users.as_ref().is_none_or(|knows| knows.peek() == Some(&true));
         if !SaslServer::check_password(&self.listeners, name, password, listener, address).await {
             return Err(if knows_users { Rejection::Wrong } else { Rejection::Starting });
         }
@@ -102,18 +105,17 @@ impl Passwords {
 
 #[cfg(test)]
 mod tests {
-    use futures::FutureExt;
-
     use super::*;
 
     #[tokio::test]
     async fn a_starting_node_waits_for_its_users_and_calls_no_password_wrong() {
-        let (loaded, knows_users) = watch::channel(false);
+        let (loaded, loading) = tokio::sync::oneshot::channel();
+        let knows_users = loading.map(Result::unwrap).boxed().shared();
         let passwords = Passwords { knows_users: Some(knows_users), ..Passwords::of(SaslServer::plain(&[("a", "b")])) };
         assert_eq!(passwords.wait_for_users().now_or_never(), None);
         assert_eq!(passwords.check(&Caller::NODE, "a", "b").await, Ok(()));
         assert_eq!(passwords.check(&Caller::NODE, "c", "d").await, Err(Rejection::Starting));
-        loaded.send_replace(true);
+        loaded.send(true).unwrap();
         assert_eq!(passwords.wait_for_users().now_or_never(), Some(()));
         assert_eq!(passwords.check(&Caller::NODE, "c", "d").await, Err(Rejection::Wrong));
     }
