@@ -106,6 +106,20 @@ fn a_killed_active_controller_is_replaced_beside_a_slow_voter() {
 }
 
 #[test]
+#[ignore = "long: a loaded machine fences brokers, too"]
+fn a_demoted_controller_resigns_before_it_has_stored_the_vote_of_its_successor() {
+    let loaded = LoadedCluster::start(|_| {});
+    let slow = wait_until_some("an active controller", PATIENCE, || loaded.tools.active_controller().ok());
+    loaded.disk(slow).add_fault(DiskFault::Slow(DiskCall::Flush, DiskFiles::All, Duration::from_millis(300)));
+    wait_until_demoted(&loaded, slow, "to flush");
+    wait_until("another active controller", PATIENCE, || loaded.tools.active_controller().is_ok_and(|id| id != slow));
+    loaded.wait_for_acks();
+    assert_eq!(loaded.lines_with(&["is fenced", "No leader"]), Vec::<String>::new());
+    loaded.disk(slow).repair();
+    loaded.finish();
+}
+
+#[test]
 fn a_node_that_is_short_of_cpu_is_demoted() {
     let mut loaded = start();
     let starvation = CpuStarvation::begin(loaded.cluster.node(3), Duration::from_millis(700));

@@ -14,6 +14,7 @@ pub(super) mod participation;
 #[cfg(test)]
 mod participation_tests;
 mod slow_voters;
+mod state;
 mod verification;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,12 +22,11 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::error::{ClientWriteError, Fatal, RaftError};
+use openraft::error::{ClientWriteError, RaftError};
 use openraft::storage::RaftLogStorage;
 use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::Mutex;
 use raftsman_metadata::{Authorizer, EntryOutcome, MetadataEntry, ScramUsers};
-use raftsman_net::runtime::boxed;
 use raftsman_rpc::metadata::Batch;
 use raftsman_rpc::raft::Checkpoint;
 use raftsman_types::{BrokerId, Counter};
@@ -35,19 +35,19 @@ use tokio::time::Instant;
 
 use self::catch_up::CatchUp;
 use self::slow_voters::SlowVoters;
+pub(crate) use self::state::QuorumState;
 use self::verification::Verification;
 use crate::config::{ControllerConfig, RaftTimings};
 use crate::raft::network::NetworkFactory;
 use crate::raft::network::address_book::AddressBook;
-use crate::raft::network::contacts::{Contact, Contacts};
+use crate::raft::network::contacts::Contacts;
 use crate::raft::network::peers::Peers;
 use crate::raft::storage::Storage;
 use crate::raft::storage::acknowledgements::Acknowledgements;
 use crate::raft::storage::feed::MetadataFeed;
 use crate::raft::storage::identity::Identity;
 use crate::raft::storage::log_store::LogStore;
-use crate::raft::types::pace::real;
-use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, QuorumNode, Raft, RaftId, Vote};
+use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, Raft, Vote};
 
 /// How long a proposal may take before its outcome counts as unknown.
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -88,6 +88,8 @@ pub(crate) struct Quorum {
     /// The longest round trip to another controller.
     farthest: watch::Sender<Duration>,
     slow_voters: SlowVoters,
+    /// The vote of the newest leader that has sent a request to this controller.
+    announced_leader: watch::Sender<Option<Vote>>,
     /// Why this controller stops for good.
     failure: watch::Sender<Option<String>>,
     /// Whether a flush of the store is stuck.
@@ -190,6 +192,7 @@ impl Quorum {
             leader_suspected: Notify::new(),
             farthest: watch::Sender::new(Duration::ZERO),
             slow_voters: SlowVoters::default(),
+            announced_leader: watch::Sender::new(None),
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),
             // Twice the time in which the other controllers call no election, so that one slow disk
@@ -273,89 +276,6 @@ impl Quorum {
         }
     }
 
-    pub fn watch_state(self: &Arc<Quorum>) -> watch::Receiver<QuorumState> {
-        let sender = watch::Sender::new(self.state());
-        let receiver = sender.subscribe();
-        let quorum = self.clone();
-        tokio::spawn(boxed(async move {
-            let (mut metrics, mut stalled) = (quorum.metrics(), quorum.watch_stalls());
-            let mut last_leader = None;
-            loop {
-                let changed = tokio::select! {
-                    changed = metrics.changed() => changed,
-                    changed = stalled.changed() => changed,
-                };
-                if changed.is_err() || sender.is_closed() {
-                    return;
-                }
-                let state = quorum.state();
-                quorum.count_election(&state, &mut last_leader);
-                sender.send_if_modified(|before| {
-                    let changed = *before != state;
-                    *before = state;
-                    changed
-                });
-                let stopped = metrics.borrow().running_state.clone().err();
-                match stopped {
-                    None => {}
-                    Some(Fatal::Stopped) => return,
-                    Some(fatal) => quorum.fail(format!("the metadata quorum stopped on this node: {fatal}. {RESTART}")),
-                }
-            }
-        }));
-        receiver
-    }
-
-    /// The leader and the members now.
-    pub fn state(&self) -> QuorumState {
-        let metrics = self.metrics().borrow().clone();
-        let membership = metrics.membership_config.membership().clone();
-        let voters: std::collections::BTreeSet<RaftId> = membership.voter_ids().collect();
-        let members = membership
-            .nodes()
-            .map(|(id, node)| Member {
-                raft_id: *id,
-                node: node.clone(),
-                address: self.address_book.address_of(node),
-                is_voter: voters.contains(id),
-                last_log_index: self.known_log_index(*id, &metrics),
-            })
-            .collect();
-        // A leader that is cut off from the majority stays leader for Raft until it hears of
-        // another one. It can decide nothing, but would still answer heartbeats. Brokers on its
-        // side would then continue to lead partitions that have new leaders on the other side.
-        let is_cut_off = metrics.state == ServerState::Leader && self.is_silent(&metrics);
-        // Raft is blocked while its store is. What it reports may be outdated, for example that it
-        // leads.
-        let is_out = is_cut_off || *self.stalled.borrow();
-        let leader = metrics.current_leader.filter(|_| !is_out);
-        let leader = leader.and_then(|id| membership.get_node(&id).cloned());
-        QuorumState {
-            leads_in_term: (metrics.state == ServerState::Leader && !is_out).then_some(metrics.current_term),
-            leader_address: leader.as_ref().map(|node| self.address_book.address_of(node)),
-            leader,
-            members,
-        }
-    }
-
-    /// When a member last answered and last had the whole log. Only the leader knows that.
-    pub fn contact(&self, member: &Member) -> Contact {
-        self.contacts.of(member.raft_id)
-    }
-
-    /// Whether no majority has answered this leader for too long. A leader that was just elected
-    /// has not asked anything yet.
-    fn is_silent(&self, metrics: &Metrics) -> bool {
-        if let Some(ms) = metrics.millis_since_quorum_ack {
-            return u128::from(ms) > self.quorum_silence.as_millis();
-        }
-        let mut leads_since = self.leads_since.lock();
-        if leads_since.0 != metrics.current_term {
-            *leads_since = (metrics.current_term, Instant::now());
-        }
-        leads_since.1.elapsed() > real(self.quorum_silence)
-    }
-
     /// Sends heartbeats while this controller leads. openraft's own would be too rare with a
     /// slowed-down clock. A leader with a stalled store sends none, so that the others replace it:
     /// a flush that Raft does not wait for would not stop Raft.
@@ -412,14 +332,6 @@ impl Quorum {
         self.log.is_pristine()
     }
 
-    fn known_log_index(&self, id: RaftId, metrics: &Metrics) -> u64 {
-        if id == metrics.id {
-            return metrics.last_log_index.unwrap_or(0);
-        }
-        let matched = metrics.replication.as_ref().and_then(|r| r.get(&id).copied().flatten());
-        matched.map_or(0, |log_id| log_id.index)
-    }
-
     /// Makes a snapshot when the entries since the last one exceed a size. Raft only counts
     /// entries.
     pub async fn snapshot_by_size(self: Arc<Quorum>, limit_bytes: u64) {
@@ -462,27 +374,4 @@ impl Quorum {
             Err(_) => tracing::warn!("Raft did not stop in time"),
         }
     }
-}
-
-/// The quorum as this controller sees it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct QuorumState {
-    /// The term in which this controller leads. `None` if it does not, or if no majority answers
-    /// it.
-    pub leads_in_term: Option<u64>,
-    /// The leader, if known.
-    pub leader: Option<QuorumNode>,
-    pub leader_address: Option<String>,
-    pub members: Vec<Member>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Member {
-    raft_id: RaftId,
-    pub node: QuorumNode,
-    pub address: String,
-    pub is_voter: bool,
-    /// The end of its log as far as known. Only the leader knows that of other members; otherwise
-    /// 0.
-    pub last_log_index: u64,
 }

@@ -277,6 +277,7 @@ impl Quorum {
         if let Some(lost) = lost.filter(|lost| vote.leader_id <= lost.leader_id) {
             return Ok(Some(vote_after(lost.leader_id.term)));
         }
+        self.note_leader(vote);
         *self.verification.leader_heard.lock() = Some(Instant::now());
         Ok(None)
     }
