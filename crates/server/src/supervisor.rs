@@ -106,11 +106,28 @@ impl Supervisor {
         if let Some(controller) = controller.as_ref().filter(|_| controlled) {
             controller.wait_until_broker_is_fenced().await;
         }
-        if let Some(controller) = controller
-            && tokio::task::spawn_blocking(move || controller.shutdown()).await.is_err()
-        {
-            tracing::error!("the controller panicked while it was stopping");
+        if let Some(controller) = controller {
+            stop_controller(controller).await;
         }
+    }
+}
+
+/// Gives up on a hung metadata disk, which already has everything that the controller has acknowledged.
+async fn stop_controller(controller: ControllerHandle) {
+    const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
+    let (stopped, has_stopped) = oneshot::channel();
+    // The runtime would wait for a blocking task when it is dropped.
+    let thread = std::thread::Builder::new().name("controller-stop".to_owned()).spawn(move || {
+        controller.shutdown();
+        stopped.send(())
+    });
+    if let Err(error) = thread {
+        return tracing::error!("cannot start a thread to stop the controller: {error}");
+    }
+    match tokio::time::timeout(TIMEOUT, has_stopped).await {
+        Ok(Ok(())) => {}
+        Ok(Err(_)) => tracing::error!("the controller panicked while it was stopping"),
+        Err(_) => tracing::warn!("the controller has not stopped within {TIMEOUT:?}: check the metadata disk"),
     }
 }
 

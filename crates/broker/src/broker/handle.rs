@@ -22,6 +22,7 @@ const WITHOUT_CONTROLLER: Duration = Duration::from_secs(2);
 const COMMIT_PATIENCE: Duration = Duration::from_secs(1);
 /// How long a broker without a log directory keeps running, so that a heartbeat reports the failure.
 const FAILURE_REPORT_TIME: Duration = Duration::from_secs(1);
+const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The state of a broker, for health checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -142,7 +143,15 @@ impl BrokerHandle {
             self.hand_over().await;
         }
         let Some(parts) = self.parts.take() else { return false };
-        match tokio::task::spawn_blocking(move || parts.stop()).await {
+        let mut stopping = tokio::task::spawn_blocking(move || parts.stop());
+        let stopped = loop {
+            if let Ok(stopped) = tokio::time::timeout(DISK_CHECK_INTERVAL, &mut stopping).await {
+                break stopped;
+            }
+            // The heartbeats have ended. Without their check, a hung directory would never fail.
+            self.state.replicas.check_disks();
+        };
+        match stopped {
             Ok(clean) => clean,
             Err(error) => {
                 tracing::error!("the broker did not shut down cleanly: {error}");

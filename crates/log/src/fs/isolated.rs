@@ -11,6 +11,8 @@ use super::{DirectoryEntry, File, FileLock, FileSystem, IoThreads, OpenMode, Vol
 
 /// The alignment that [`OpenMode::Direct`] needs.
 const BLOCK_BYTES: usize = 4096;
+/// A working disk syncs a file of this size quickly.
+const MAX_SMALL_FILE_BYTES: u64 = 1 << 20;
 
 /// A file system whose calls run on [`IoThreads`]. A broker with several log directories uses one for
 /// each, because its threads and locks serve all directories and must survive a hung disk.
@@ -159,7 +161,7 @@ impl File for IsolatedFile {
     }
 
     fn load(&self, offset: u64, length: usize) -> io::Result<()> {
-        self.run(Unbounded, move |file| file.load(offset, length))
+        self.run(Short, move |file| file.load(offset, length))
     }
 
     fn bypass_cache(&self) {
@@ -206,6 +208,7 @@ impl File for IsolatedFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.run(Unbounded, |file| file.sync_data())
+        let latency = if self.length()? <= MAX_SMALL_FILE_BYTES { Short } else { Unbounded };
+        self.run(latency, |file| file.sync_data())
     }
 }

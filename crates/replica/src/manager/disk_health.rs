@@ -46,6 +46,11 @@ impl ReplicaManager {
         stalled
     }
 
+    /// Fails the directories whose disks hang.
+    pub fn check_disks(&self) {
+        self.has_stalled_disk();
+    }
+
     /// Becomes true when a write has blocked for so long that the disk counts as stalled, and false
     /// when it returns. Meanwhile the writing thread is blocked, with every task on it.
     pub fn stuck_writes(&self) -> watch::Receiver<bool> {
