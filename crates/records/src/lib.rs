@@ -35,6 +35,6 @@ pub use header::{
 pub use legacy::{DownConverter, LegacyFormat, StoredMessage};
 pub use limits::{TargetCompression, TimestampType, ValidationLimits};
 pub use record::{Inspect, Record, RecordHeader, RecordIter, RecordView};
-pub use rewrite::{empty_batch, rewrite_batch};
+pub use rewrite::{empty_batch, filler_batch, rewrite_batch};
 pub use split::{BatchIter, Chunks, split_batches};
 pub use validate::{validate, validate_and_inspect};

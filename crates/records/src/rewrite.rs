@@ -1,10 +1,11 @@
 use bytes::{Bytes, BytesMut};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 use crate::batch::RecordBatch;
 use crate::builder::{put_record, seal_batch};
 use crate::compression::{Compression, compress};
 use crate::error::BatchError;
-use crate::header::{BATCH_HEADER_BYTES, BatchHeader, NO_TIMESTAMP};
+use crate::header::{BATCH_HEADER_BYTES, BatchHeader, MAGIC_V2, NO_SEQUENCE, NO_TIMESTAMP};
 use crate::record::Record;
 
 /// Returns the batch with only the `retained` records, in the same compression. Compaction uses
@@ -53,6 +54,26 @@ pub fn empty_batch(header: &BatchHeader) -> Bytes {
     seal_batch(BatchHeader { attributes, base_timestamp: NO_TIMESTAMP, record_count: 0, ..*header }, &[])
 }
 
+/// A batch without records or producer that occupies one offset, to mark the end of a gap.
+pub fn filler_batch(offset: Offset, leader_epoch: LeaderEpoch) -> Bytes {
+    let header = BatchHeader {
+        base_offset: offset,
+        batch_length: 0,
+        partition_leader_epoch: leader_epoch,
+        magic: MAGIC_V2,
+        crc: 0,
+        attributes: 0,
+        last_offset_delta: 0,
+        base_timestamp: NO_TIMESTAMP,
+        max_timestamp: NO_TIMESTAMP,
+        producer_id: ProducerId::NONE,
+        producer_epoch: ProducerEpoch::NONE,
+        base_sequence: NO_SEQUENCE,
+        record_count: 0,
+    };
+    seal_batch(header, &[])
+}
+
 /// The batch with another header, whose length and CRC are updated.
 pub(crate) fn with_header(batch: &RecordBatch, header: BatchHeader) -> Result<RecordBatch, BatchError> {
     RecordBatch::parse(seal_batch(header, &batch.bytes()[BATCH_HEADER_BYTES..]))
@@ -60,8 +81,6 @@ pub(crate) fn with_header(batch: &RecordBatch, header: BatchHeader) -> Result<Re
 
 #[cfg(test)]
 mod tests {
-    use raftsman_types::{LeaderEpoch, ProducerEpoch, ProducerId};
-
     use super::*;
     use crate::BatchBuilder;
     use crate::patch_log_append_time;

@@ -1,11 +1,8 @@
 //! Reads and compares the source's record batches.
 
 use bytes::{Buf, Bytes};
-use raftsman_records::{
-    BATCH_PREFIX_BYTES, BatchError, BatchHeader, MAGIC_V2, NO_SEQUENCE, NO_TIMESTAMP, RecordBatch, StoredMessage,
-    empty_batch,
-};
-use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use raftsman_records::{BATCH_PREFIX_BYTES, BatchError, BatchHeader, RecordBatch, StoredMessage, filler_batch};
+use raftsman_types::{LeaderEpoch, Offset};
 
 /// The whole batches of a fetch response, with formats 0 and 1 converted.
 ///
@@ -73,20 +70,5 @@ pub fn have_gap(mut from: Offset, batches: &[RecordBatch]) -> bool {
 
 /// A batch without records, like those that compaction leaves.
 pub fn filler(base_offset: Offset) -> Option<RecordBatch> {
-    let header = BatchHeader {
-        base_offset,
-        batch_length: 0,
-        partition_leader_epoch: LeaderEpoch::NONE,
-        magic: MAGIC_V2,
-        crc: 0,
-        attributes: 0,
-        last_offset_delta: 0,
-        base_timestamp: NO_TIMESTAMP,
-        max_timestamp: NO_TIMESTAMP,
-        producer_id: ProducerId::NONE,
-        producer_epoch: ProducerEpoch::NONE,
-        base_sequence: NO_SEQUENCE,
-        record_count: 0,
-    };
-    RecordBatch::parse(empty_batch(&header)).ok()
+    RecordBatch::parse(filler_batch(base_offset, LeaderEpoch::NONE)).ok()
 }

@@ -14,7 +14,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raftsman_records::{BatchBuilder, BatchError, BatchHeader, Compression, NO_TIMESTAMP, empty_batch};
+use raftsman_records::{BatchError, BatchHeader, filler_batch};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::partition_files::base_offset_of;
@@ -116,19 +116,12 @@ impl Converter<'_> {
             && next_base - original.base_offset <= i64::from(i32::MAX)
         {
             // Compaction has removed the last messages, and no snapshot tells the gap from a lost segment.
-            output.push(
-                &batch_without_records(next_base - 1, epoch).map_err(|error| original.unconvertible(0, &error))?,
-            )?;
+            output.push(&filler_batch(next_base - 1, epoch))?;
         }
         output.replace_original()?;
         (self.converted)(original.length - reported);
         Ok(epoch)
     }
-}
-
-fn batch_without_records(offset: Offset, epoch: LeaderEpoch) -> Result<bytes::Bytes, BatchError> {
-    let batch = BatchBuilder::new(Compression::None).append(NO_TIMESTAMP, None, None, &[]).build(offset, epoch);
-    Ok(empty_batch(&BatchHeader::parse(&batch)?))
 }
 
 impl Original {
@@ -272,6 +265,7 @@ impl Drop for ConvertedFiles<'_> {
 
 #[cfg(test)]
 mod tests {
+    use raftsman_records::{BatchBuilder, Compression};
     use raftsman_records::{
         DownConverter, LegacyFormat, RecordBatch, end_transaction_marker, patch_base_offset_and_epoch,
     };

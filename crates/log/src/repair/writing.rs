@@ -4,8 +4,8 @@ use std::io::{self, ErrorKind};
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 
-use raftsman_records::{BatchHeader, MAGIC_V2, NO_SEQUENCE, NO_TIMESTAMP, empty_batch};
-use raftsman_types::{LeaderEpoch, ProducerEpoch, ProducerId, WallTime};
+use raftsman_records::filler_batch;
+use raftsman_types::{LeaderEpoch, WallTime};
 
 use super::segment_repair::Content;
 use super::{SegmentBytes, SegmentRepair};
@@ -76,7 +76,7 @@ impl SegmentRepair {
         let Range { start, end } = self.target.offsets;
         if !self.target.is_before_gap && self.parts.last().map_or(start, |last| last.offsets.end) < end {
             // A gap between two segments would look like a lost segment.
-            let last = self.placed(&empty_batch(&EMPTY_HEADER), end - 1, end - 1);
+            let last = self.placed(&filler_batch(0, LeaderEpoch::NONE), end - 1, end - 1);
             file.write_all_at(&last, size).context("write", &path)?;
             size += last.len() as u64;
         }
@@ -115,19 +115,3 @@ impl SegmentRepair {
         [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).context("sync", path))
     }
 }
-
-const EMPTY_HEADER: BatchHeader = BatchHeader {
-    base_offset: 0,
-    batch_length: 0,
-    partition_leader_epoch: LeaderEpoch::NONE,
-    magic: MAGIC_V2,
-    crc: 0,
-    attributes: 0,
-    last_offset_delta: 0,
-    base_timestamp: NO_TIMESTAMP,
-    max_timestamp: NO_TIMESTAMP,
-    producer_id: ProducerId::NONE,
-    producer_epoch: ProducerEpoch::NONE,
-    base_sequence: NO_SEQUENCE,
-    record_count: 0,
-};
