@@ -2,7 +2,7 @@
 //!
 //! Kafka's format has no checksum, and a wrong log start offset would delete records. The last entry
 //! is therefore a checksum of the others. It has the form of a partition that cannot exist, so Kafka
-//! and earlier releases ignore it, and drop it when they rewrite the file.
+//! and earlier releases ignore it, and drop it with their first checkpoint.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -19,7 +19,7 @@ impl LogOpening {
     /// Like [`open`](Self::open), but a corrupt segment is kept as it is and listed by
     /// [`Log::incomplete_segments`], provided that the log's last batch is intact. Lost batches at the
     /// end may never have been replicated, so the replica must not claim them in an election.
-    /// If recovery truncates valid batches, it creates the directory `quarantine` for them.
+    /// If valid batches follow a torn write, it creates the directory `quarantine` for them.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -43,7 +43,8 @@ impl LogOpening {
         may_lose_end: bool,
     ) -> Result<(Log, Recovery), LogError> {
         let storage = LogStorage::new(self.fs.clone(), self.directory.as_path());
-        let mut opened = self.clone().open_keeping(report, Keeping { corrupt_segments: false, truncated_in });
+        let keeping = Keeping { corrupt_segments: false, written_batches: true, truncated_in };
+        let mut opened = self.clone().open_keeping(report, keeping);
         let Err(LogError::DamagedBelowRecoveryPoint { recovery_point, .. }) = opened else { return opened };
         let Some(end) = end_of_log(&storage, recovery_point, may_lose_end)? else { return opened };
         let mut corrupt = Vec::new();
@@ -57,7 +58,7 @@ impl LogOpening {
                 self.clone(),
                 0,
                 &|bytes| report(OpeningWork::Checked(bytes)),
-                Keeping { corrupt_segments: true, truncated_in },
+                Keeping { corrupt_segments: true, ..keeping },
             );
         }
         // A segment that has just become a sealed one was loaded without checking its batches.

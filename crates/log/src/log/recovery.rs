@@ -11,7 +11,7 @@ use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, LogError, ReadError, StorageError};
 use crate::fs::OpenMode;
 use crate::index::TransactionIndex;
-use crate::repair::keep_truncated;
+use crate::repair::{keep_truncated, written_end};
 use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, WalkEnd};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
@@ -55,6 +55,8 @@ pub(super) struct SegmentLoader<'a> {
 pub(super) struct Keeping<'a> {
     /// Whether a sealed segment with corrupt or missing flushed batches is marked instead of being an error.
     pub(super) corrupt_segments: bool,
+    /// Whether a corrupt batch after the recovery point is treated as flushed, unless it may be a torn write.
+    pub(super) written_batches: bool,
     /// A directory to create for valid batches that follow the point where recovery truncates the log.
     pub(super) truncated_in: Option<&'a Path>,
 }
@@ -291,16 +293,16 @@ impl SegmentLoader<'_> {
         let whole = problem.is_none() || next_base == Some(next_offset);
         if let Some(problem) = problem {
             refuse_legacy_format(self.storage, &segment.path(self.storage), position)?;
-            if next_offset < self.recovery_point && !whole {
+            let path = segment.path(self.storage);
+            if !whole && let Some(recovery_point) = self.protected_end(&path, position, next_offset, next_base)? {
                 if let Some(end) = next_base.filter(|end| self.keeping.corrupt_segments && *end > next_offset) {
                     return Ok(self.keep_corrupt(loaded, segment, length, end).map(|()| true)?);
                 }
-                segment.size = position;
-                loaded.segments.push(segment);
-                return Err(self.damage(loaded, problem.to_string()));
+                let (offset, reason) = (next_offset, problem.to_string());
+                return Err(LogError::DamagedBelowRecoveryPoint { path, position, offset, recovery_point, reason });
             }
             self.refuse_wrong_epoch(loaded)?;
-            tracing::info!(segment = %segment.path(self.storage).display(), position, %problem, "truncating an incomplete write at the end of the log");
+            tracing::info!(segment = %path.display(), position, %problem, "truncating an incomplete write at the end of the log");
             keep_truncated(self.storage, self.keeping.truncated_in, base_offset, Some(position))?;
             segment.cut_tail(self.storage, position)?;
             loaded.recovery.truncated_bytes += length - position;
@@ -316,6 +318,23 @@ impl SegmentLoader<'_> {
         segment.close_file();
         loaded.segments.push(segment);
         Ok(whole)
+    }
+
+    /// The end of the records that may be acknowledged, if they include the invalid batch at `offset`.
+    fn protected_end(
+        &self,
+        path: &Path,
+        position: u64,
+        offset: Offset,
+        next_base: Option<Offset>,
+    ) -> Result<Option<Offset>, StorageError> {
+        if offset < self.recovery_point {
+            return Ok(Some(self.recovery_point));
+        }
+        if !self.keeping.written_batches {
+            return Ok(None);
+        }
+        written_end(&*self.storage.fs, path, position, offset, next_base.is_some())
     }
 
     /// Scans a segment's batches. If a later batch proves earlier ones wrong, scans again up to the

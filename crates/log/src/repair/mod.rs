@@ -3,12 +3,13 @@
 //! [`scan`] finds the valid batches of a file. [`SegmentRepair`] tracks the offsets that are missing
 //! between them, and writes a complete segment beside the old one. Both work without the log's
 //! lock, because sealed segments do not change. Only the swap needs the log (`log::repairing`).
-//! [`salvage`] reads from files that no log has open.
+//! [`salvage`] reads from files that no log has open. [`torn`] tells corruption from a torn write.
 
 mod salvage;
 mod scan;
 mod segment_repair;
 mod skipping;
+mod torn;
 mod writing;
 
 pub(crate) use salvage::keep_truncated;
@@ -17,5 +18,6 @@ pub(crate) use scan::SegmentBytes;
 pub(crate) use segment_repair::RepairTarget;
 pub use segment_repair::{CopiedRange, SegmentRepair};
 pub(crate) use skipping::KnownTransactions;
+pub(crate) use torn::written_end;
 pub use writing::RepairedSegment;
 pub(crate) use writing::copy_range;

@@ -270,15 +270,56 @@ fn retention_does_not_judge_a_corrupt_segment_by_its_first_batches() {
 }
 
 #[test]
+fn a_flipped_bit_after_the_recovery_point_truncates_nothing() {
+    let source = filled();
+    for base_offset in [12, 36] {
+        let length = source.content(&name(base_offset)).len();
+        let last_batch = length / 4 * 3;
+        // A last batch with another offset or leader epoch may be the result of a power cut.
+        let is_ambiguous = |position: usize| matches!(position.checked_sub(last_batch), Some(0..8 | 12..16));
+        for position in (0..length).filter(|position| base_offset == 12 || !is_ambiguous(*position)) {
+            let mut rig = filled();
+            flip(&rig, base_offset, position, 4);
+            if open_for_repair(&mut rig, PreviousShutdown::Unclean, 3).is_err() {
+                assert!(base_offset == 36 && position >= length / 2, "byte {position} of {base_offset}");
+                rig.log = opening(&rig, PreviousShutdown::Unclean, 3).open_incomplete().unwrap().0;
+            }
+            assert_eq!(rig.log.log_end_offset(), END, "byte {position} of {base_offset}");
+            let repair = scanned(&mut rig.log, base_offset);
+            repair_from(&mut rig.log, repair, &source.log).unwrap();
+            assert!(rig.all() == source.all(), "byte {position} of {base_offset}");
+        }
+    }
+}
+
+#[test]
+fn a_torn_write_is_truncated_without_a_finding() {
+    let start = filled().content(&name(36)).len();
+    let first = stored_batch(100, END, 1);
+    let tail = [&first[..], &stored_batch(3, END + 100, 1)].concat();
+    let short_files = (start..start + first.len()).step_by(7).map(|end| (end, 0..0));
+    let length = start + tail.len();
+    let unwritten_sectors = [start..length, start..512, 512..1024, 1024..length].map(|zeros| (length, zeros));
+    for (end, zeros) in short_files.chain(unwritten_sectors) {
+        let mut rig = filled();
+        let file = rig.file(&name(36));
+        file.write_all_at(&tail[..end - start], start as u64).unwrap();
+        file.write_all_at(&vec![0; zeros.len()], zeros.start as u64).unwrap();
+        open_for_repair(&mut rig, PreviousShutdown::Unclean, 3).unwrap();
+        assert_eq!((rig.log.log_end_offset(), rig.log.corrupt_segments().count()), (END, 0), "{end} {zeros:?}");
+    }
+}
+
+#[test]
 fn recovery_keeps_the_valid_batches_that_it_truncates() {
     let (source, mut rig) = (filled(), filled());
     rig.file(&name(36)).set_length(400).unwrap();
     open_for_repair(&mut rig, PreviousShutdown::Unclean, 3).unwrap();
     assert!(!rig.fs.exists(Path::new(QUARANTINE)).unwrap(), "an incomplete write is not kept");
-    flip(&rig, 12, 100, 1);
+    rig.file(&name(12)).write_all_at(&[0; 512], 0).unwrap();
     open_for_repair(&mut rig, PreviousShutdown::Unclean, 3).unwrap();
     assert_eq!(rig.log.log_end_offset(), 12);
-    for range in [15..24, 24..36, 36..45] {
+    for range in [24..36, 36..45] {
         let kept = salvage(&rig.fs, Path::new(QUARANTINE), range.clone(), 1 << 20).unwrap();
         assert_eq!(kept, source.log.read_range(range, 1 << 20).unwrap());
     }
