@@ -147,3 +147,73 @@ fn the_only_replica_continues_after_a_crash_has_lost_its_end() {
     assert_eq!(read(&cluster), Ok(Vec::from_iter(0..29)));
     wait_until_healthy(&cluster);
 }
+
+/// The standard output of a check, if the check fails.
+fn failure_of(cluster: &ProcessCluster, tool: &str) -> Option<String> {
+    let mut command = std::process::Command::new(raftsman_testkit::raftsman_binary());
+    let output = command.args([tool, "--bootstrap-server", &cluster.bootstrap_servers()]).output().expect("it starts");
+    (!output.status.success()).then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Waits until `health` names these offsets, and skips them.
+fn skip_when_reported(cluster: &ProcessCluster, offsets: &str) {
+    let arguments = ["--topic", "t", "--partition", "0", "--offsets", offsets];
+    wait_until("health to name the offsets", PATIENCE, || {
+        failure_of(cluster, "health").is_some_and(|printed| printed.contains(&arguments.join(" ")))
+    });
+    cluster.tools().run("skip-corrupt", &arguments).expect("the records are skipped");
+    wait_until_healthy(cluster);
+}
+
+#[test]
+fn the_only_replica_keeps_the_records_after_a_corrupt_batch_that_no_checkpoint_covers() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[("log.journal.bytes", "0")]));
+    fill(&cluster, &[1]);
+    cluster.node(1).kill();
+    let data = cluster.node(1).data();
+    fs::write(data.join("recovery-point-offset-checkpoint"), "0\n1\nt 0 1\n").expect("the file can be written");
+    flip_bit(&data.join("t-0"), "record 25 ");
+    cluster.node(1).start();
+    skip_when_reported(&cluster, "25-25");
+    assert_eq!(read(&cluster), Ok(Vec::from_iter((0..25).chain(26..RECORDS))));
+}
+
+#[test]
+fn corrupt_objects_in_tiered_storage_are_reported_and_skipped() {
+    let bucket = tempfile::tempdir().expect("a temporary directory can be made");
+    let url = format!("file://{}", bucket.path().display());
+    let settings = [
+        ("remote.log.storage.system.enable", "true"),
+        ("remote.storage.url", &url),
+        ("remote.log.manager.task.interval.ms", "50"),
+        ("log.retention.check.interval.ms", "50"),
+    ];
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
+    fill(&cluster, &[1]);
+    let tiered = ["--alter", "--topic", "t", "--add-config", "remote.storage.enable=true,local.retention.ms=1"];
+    cluster.tools().run("kafka-configs", &tiered).expect("the topic is tiered");
+    wait_until("the records to leave the disk", PATIENCE, || {
+        let start = cluster.tools().run("kafka-get-offsets", &["--topic", "t", "--time", "earliest-local"]);
+        start.is_ok_and(|printed| printed.contains("t:0:30"))
+    });
+    let objects = super::files::by_kind(bucket.path()).into_values().flatten();
+    let first = objects.filter(|path| path.extension().is_some_and(|it| it == "log")).min().expect("a piece exists");
+    flip_bit(first.parent().expect("it is in a directory"), "record 12 ");
+    let printed = failure_of(&cluster, "verify").expect("an object is corrupt");
+    assert!(printed.contains("--offsets 12-12"), "{printed}");
+    cluster.node(1).restart();
+    skip_when_reported(&cluster, "12-12");
+
+    fs::write(&first, []).expect("the piece can be truncated");
+    wait_until("a consumer to reach the piece", PATIENCE, || {
+        let request =
+            ReadRequest { from: 0, max_bytes: 1, max_wait: Duration::from_millis(100), read_committed: false };
+        let _may_fail = cluster.tools().ask(async |client| client.read_records(&partition(), request).await);
+        failure_of(&cluster, "health").is_some()
+    });
+    skip_when_reported(&cluster, "0-9");
+    cluster.node(1).restart();
+    let remaining = Vec::from_iter((10..12).chain(13..RECORDS));
+    assert_eq!(wait_until_some("the records", PATIENCE, || read(&cluster).ok()), remaining);
+    cluster.tools().run("verify", &[]).expect("all objects are intact");
+}

@@ -140,6 +140,18 @@ fn deadline_for(bytes: u64) -> Duration {
     DEADLINE + Duration::from_secs(bytes / SLOWEST_BYTES_PER_SECOND)
 }
 
+/// Returns no bytes for a range after the object's end. Stores reject such a range, and the truncated
+/// object would look like an outage.
+async fn get_range(store: &dyn ObjectStore, path: &Path, range: Range<u64>) -> Result<Bytes, Error> {
+    let read = store.get_range(path, range.clone()).await;
+    // The error has no type of its own. Its text only spares an outage the second request.
+    let is_rejected = read.as_ref().is_err_and(|error| error.to_string().to_lowercase().contains("range"));
+    if is_rejected && store.head(path).await.is_ok_and(|object| object.size <= range.start) {
+        return Ok(Bytes::new());
+    }
+    read
+}
+
 async fn delete_all(store: &dyn ObjectStore, keys: Vec<String>) -> Result<(), Error> {
     let mut outcomes = store.delete_stream(stream::iter(keys).map(|key| Ok(Path::parse(key)?)).boxed());
     while let Some(outcome) = outcomes.next().await {
@@ -169,7 +181,7 @@ impl Bucket for ObjectBucket {
                     // A response to HEAD has no body with the store's error code.
                     Err(_) => store.get_range(&path, 0..1).await.map(|_| Bytes::new()),
                 },
-                Some(range) => store.get_range(&path, range).await,
+                Some(range) => get_range(&*store, &path, range).await,
                 None => async { store.get(&path).await?.bytes().await }.await,
             };
             match read {

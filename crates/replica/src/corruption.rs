@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -64,6 +64,14 @@ pub(crate) type SegmentKey = (TopicIdPartition, Offset);
 pub(crate) enum Obstacle {
     Waiting(String),
     NoIntactCopy,
+    /// The manifest or page that lists the tiered records is corrupt. The records may be intact.
+    NoManifest,
+}
+
+impl Obstacle {
+    pub fn needs_operator(&self) -> bool {
+        !matches!(self, Obstacle::Waiting(_))
+    }
 }
 
 struct Finding {
@@ -133,7 +141,7 @@ impl Findings {
         let mut open = self.open.lock();
         let finding = open.get_mut(&key)?;
         finding.retry_at = now + finding.backoff;
-        let limit = if obstacle == Obstacle::NoIntactCopy { RETRY_UNRECOVERABLE } else { RETRY_MAX };
+        let limit = if obstacle.needs_operator() { RETRY_UNRECOVERABLE } else { RETRY_MAX };
         finding.backoff = limit.min(2 * finding.backoff);
         (finding.obstacle.replace(obstacle.clone()) != Some(obstacle)).then(|| finding.describe(key.0))
     }
@@ -151,7 +159,10 @@ impl Findings {
     }
 
     pub fn is_unrecoverable(&self, key: SegmentKey) -> bool {
-        self.open.lock().get(&key).is_some_and(|finding| finding.obstacle == Some(Obstacle::NoIntactCopy))
+        self.open
+            .lock()
+            .get(&key)
+            .is_some_and(|finding| finding.obstacle.as_ref().is_some_and(Obstacle::needs_operator))
     }
 
     /// The finding whose attempt is due first, and when.
@@ -161,6 +172,12 @@ impl Findings {
 
     pub fn record_repair(&self, directory: DirectoryId, now: MonotonicTime) {
         self.recent.lock().entry(directory).or_default().push_back(now);
+    }
+
+    pub fn record_skip(&self, partition: &str, skipped: &[Range<Offset>]) {
+        tracing::warn!(%partition, "skipped the corrupt records at offsets {}", list_ranges(skipped));
+        let count: Offset = skipped.iter().map(|range| range.end - range.start).sum();
+        self.skipped_offsets.fetch_add(count.unsigned_abs(), Ordering::Relaxed);
     }
 
     pub fn repairs_within_day(&self, directory: DirectoryId, now: MonotonicTime) -> usize {
@@ -178,19 +195,25 @@ impl Findings {
 impl Finding {
     fn describe(&self, at: TopicIdPartition) -> Corruption {
         let offsets = self.missing.first().zip(self.missing.last()).map(|(first, last)| first.start..last.end);
-        let message = match (&self.obstacle, &offsets) {
-            (Some(Obstacle::NoIntactCopy), Some(offsets)) => format!(
-                "no copy of offsets {} is intact; to give these records up, run: raftsman skip-corrupt --topic {} \
-                 --partition {} --offsets {}",
-                list_ranges(&self.missing),
+        let remedy = |offsets| {
+            format!(
+                "to give these records up, run: raftsman skip-corrupt --topic {} --partition {} --offsets {}",
                 self.topic,
                 at.partition,
                 list_ranges(std::slice::from_ref(offsets))
-            ),
+            )
+        };
+        let message = match (&self.obstacle, &offsets) {
+            (Some(Obstacle::NoIntactCopy), Some(offsets)) => {
+                format!("no copy of offsets {} is intact; {}", list_ranges(&self.missing), remedy(offsets))
+            }
+            (Some(Obstacle::NoManifest), Some(offsets)) => {
+                format!("{}; put that manifest back if you have a copy; {}", self.cause, remedy(offsets))
+            }
             (Some(Obstacle::Waiting(reason)), _) => format!("{}; the repair is delayed: {reason}", self.cause),
             _ => format!("{}; it is being repaired", self.cause),
         };
-        let is_unrecoverable = self.obstacle == Some(Obstacle::NoIntactCopy);
+        let is_unrecoverable = self.obstacle.as_ref().is_some_and(Obstacle::needs_operator);
         Corruption { at, topic: Arc::clone(&self.topic), offsets, is_unrecoverable, message }
     }
 }

@@ -37,6 +37,13 @@ pub enum BucketError {
     Failed(String),
 }
 
+impl BucketError {
+    /// Whether the store has responded, and the object is corrupt or missing.
+    pub fn is_corruption(&self) -> bool {
+        !matches!(self, BucketError::Failed(_))
+    }
+}
+
 /// The folder with a partition's objects. Manifests name objects relative to it, so a copy of the
 /// folder is a copy of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]

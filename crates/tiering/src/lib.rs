@@ -10,6 +10,7 @@
 //!
 //! Reading order: `manifest` and `piece` (the formats), `reading`, `policy`, `copier`; for
 //! backups also `snapshots` and `stored_log`. `writers` detects a copy of the cluster.
+//! `repair` handles corrupt objects.
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
@@ -21,6 +22,7 @@ mod object;
 mod piece;
 mod policy;
 mod reading;
+mod repair;
 pub mod sim;
 mod snapshots;
 mod stored_log;
@@ -34,6 +36,7 @@ pub use object::{Address, Object};
 pub use piece::{Aborted, Block, PieceIndex};
 pub use policy::{CopyLag, Policy, Retention, Span};
 pub use reading::{FoundRecord, Reader, RemoteBatches, RemoteReadError};
+pub use repair::{Examined, ObjectRepair, examine};
 pub use snapshots::{ListedBackups, SnapshotName};
 pub use stored_log::{Destination, PieceContent, StoredLog};
 pub use writers::{WriterMarker, WriterOrigin};

@@ -33,6 +33,9 @@ pub struct Manifest {
     /// Whether the topic has had the cleanup policy `compact` since then.
     #[prost(bool, tag = "7")]
     pub(crate) was_compactable: bool,
+    /// The first offsets of the pieces and pages that are known to be corrupt.
+    #[prost(int64, repeated, tag = "8")]
+    pub(crate) corrupt: Vec<Offset>,
 }
 
 /// A range of the log: the objects `NAME.log` and `NAME.meta`, or the page `NAME.manifest`.
@@ -217,10 +220,10 @@ impl Manifest {
         self.retired.push(Retired::new(manifest_object(name), false, now));
     }
 
-    /// Replaces the first entry, which is this page, by its pieces.
-    pub(crate) fn unfold_first(&mut self, page: Manifest, now: WallTime) {
-        let name = self.pieces[0].name.clone();
-        self.pieces.splice(..1, page.pieces);
+    /// Replaces an entry, which is this page, by its pieces.
+    pub(crate) fn unfold(&mut self, position: usize, page: Manifest, now: WallTime) {
+        let name = self.pieces[position].name.clone();
+        self.pieces.splice(position..=position, page.pieces);
         self.retire_manifest(&name, now);
     }
 

@@ -1,6 +1,9 @@
 use std::sync::Arc;
 
-use crate::manifest::{Manifest, Piece, Retired, manifest_object};
+use raftsman_metadata::RemoteLog;
+use raftsman_types::Offset;
+
+use crate::manifest::{Manifest, Piece, Retired, manifest_object, offset_in};
 use crate::piece::{Aborted, Block, BlockEntry, PieceIndex};
 use crate::{Bucket, BucketError, Folder};
 
@@ -37,6 +40,12 @@ impl Address {
 
     pub(crate) fn of_block(piece: &Piece, block: &BlockEntry) -> Address {
         Address { object: piece.log_object(), part: Part::Block(*block) }
+    }
+
+    /// The first offset of the piece or page; 0 for the manifest of `log`.
+    pub fn first_offset(&self, log: &RemoteLog) -> Offset {
+        let is_manifest = log.manifest.as_deref().is_some_and(|name| self.object == manifest_object(name));
+        offset_in(&self.object).filter(|_| !is_manifest).unwrap_or(0)
     }
 
     /// The size of a block. `None` for manifests and indexes, which are small.

@@ -148,15 +148,20 @@ impl<'a> StoredLog<'a> {
 
     /// Returns the batches from the log start on.
     fn check(&self, piece: &Piece, index: &PieceIndex, bytes: &Bytes) -> Result<Bytes, String> {
-        let (mut position, mut kept) = (0, 0);
-        for entry in &index.blocks {
-            let end = bytes.len().min(position + entry.bytes as usize);
-            kept += Block::check(bytes.slice(position..end), entry)?.read(self.start, usize::MAX, true).0.len();
-            position = end;
-        }
-        if position as u64 != piece.bytes || index.blocks.last().map(|last| last.end) != Some(piece.end) {
-            return Err("its size or offsets differ from the manifest".to_owned());
-        }
-        Ok(bytes.slice(position - kept..position))
+        check_piece(piece, index, bytes, self.start)
     }
+}
+
+/// Checks a piece against its index, and returns the batches from `start` on.
+pub(crate) fn check_piece(piece: &Piece, index: &PieceIndex, bytes: &Bytes, start: Offset) -> Result<Bytes, String> {
+    let (mut position, mut kept) = (0, 0);
+    for entry in &index.blocks {
+        let end = bytes.len().min(position + entry.bytes as usize);
+        kept += Block::check(bytes.slice(position..end), entry)?.read(start, usize::MAX, true).0.len();
+        position = end;
+    }
+    if position as u64 != piece.bytes || index.blocks.last().map(|last| last.end) != Some(piece.end) {
+        return Err("its size or offsets differ from the manifest".to_owned());
+    }
+    Ok(bytes.slice(position - kept..position))
 }

@@ -62,8 +62,6 @@ impl Report {
             topics(|it| it.total.is_compacted && it.total.compacted_offset.max(it.total.rewritten_offset) > 0);
         self.notes
             .extend(compacted.map(|names| format!("Note: compacted records are checked, but not compared: {names}")));
-        let tiered = topics(|it| it.total.is_tiered);
-        self.notes.extend(tiered.map(|names| format!("Note: records in object storage are not read: {names}")));
         let complete = replicas.iter().filter(|replica| replica.state == State::Complete).count();
         let partitions = count(replicas.chunk_by(|a, b| a.at == b.at).count(), "partition");
         let bytes = size(replicas.iter().map(|replica| replica.total.read_bytes.unsigned_abs()).sum());

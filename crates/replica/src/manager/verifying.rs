@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftsman_records::{BatchHeader, crc32c};
+use raftsman_tiering::Examined;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use crate::partition::{LogExtent, Partition, ScrubError};
@@ -158,6 +159,25 @@ impl From<ScrubError> for VerifyProblem {
     }
 }
 
+/// Reads the first piece in tiered storage from an offset on. Returns its end, or `Offset::MAX` if there
+/// is no such piece or the replica does not lead.
+fn verify_piece(
+    replica: &Arc<Partition>,
+    offset: Offset,
+    pace: &mut dyn FnMut(u64) -> bool,
+) -> Result<Offset, ScrubError> {
+    let runtime = tokio::runtime::Handle::try_current().map_err(|_| ScrubError::Stopped)?;
+    // A task ends with the runtime, whereas a timer in `block_on` would panic at shutdown.
+    let replica = Arc::clone(replica);
+    let task = runtime.spawn(async move { replica.examine_object(offset).await });
+    match runtime.block_on(task).map_err(|_| ScrubError::Stopped)? {
+        Ok(Examined::Intact(None)) => Ok(Offset::MAX),
+        Ok(Examined::Intact(Some(piece))) => pace(piece.bytes).then_some(piece.end).ok_or(ScrubError::Stopped),
+        Ok(Examined::Corrupt(repair)) => Err(ScrubError::Corrupt { cause: repair.cause.to_string(), next: None }),
+        Err(outage) => Err(ScrubError::Retry(outage.to_string())),
+    }
+}
+
 impl Verified {
     fn advance(
         &mut self,
@@ -167,12 +187,23 @@ impl Verified {
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<(), ScrubError> {
         loop {
+            while self.extent.is_tiered && self.next_offset < self.extent.log_start_offset {
+                self.next_offset = verify_piece(replica, self.next_offset, pace)?.min(self.extent.log_start_offset);
+                if Instant::now() >= deadline {
+                    return Ok(());
+                }
+            }
             // Nothing counts of a segment that turns out to be corrupt.
             let (mut next, mut expected) = (self.clone(), self.next_offset.max(self.extent.log_start_offset));
             let segment = replica.scrub_segment(self.next_offset, &mut |header| {
                 next.add(header, &mut expected, step);
                 if pace(header.size_in_bytes() as u64) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
             })?;
+            // The segment can still repair its copy in tiered storage.
+            let mut tiered_offset = self.next_offset;
+            while self.extent.is_tiered && tiered_offset < segment.offsets.end {
+                tiered_offset = verify_piece(replica, tiered_offset, pace)?;
+            }
             if expected < segment.offsets.end {
                 next.rewritten_offset = segment.offsets.end;
             }

@@ -41,6 +41,8 @@ pub(crate) struct Core {
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
     pub findings: Findings,
+    /// Corrupt objects in tiered storage, by their first offsets. `findings` has the counters of both.
+    pub object_findings: Findings,
     pub activity: Activity,
     pub remote: Option<Arc<Remote>>,
     /// The metadata image that was applied last; empty until the first is current.
@@ -68,6 +70,7 @@ impl Core {
             metrics: ReplicaMetrics::default(),
             incidents: Incidents::default(),
             findings: Findings::default(),
+            object_findings: Findings::default(),
             activity: Activity::default(),
             image: RwLock::default(),
             current: RwLock::default(),

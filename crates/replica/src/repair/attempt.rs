@@ -15,7 +15,7 @@ use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 use super::blocking;
 use super::peers::{PAGE_BYTES, Peer};
 use crate::ReplicaManager;
-use crate::corruption::{Obstacle, SegmentKey, list_ranges};
+use crate::corruption::{Obstacle, SegmentKey};
 use crate::partition::Partition;
 
 type SharedRepair = Arc<Mutex<SegmentRepair>>;
@@ -76,9 +76,7 @@ impl Attempt<'_> {
             tracing::info!(partition = %name, "repaired the segment that begins at offset {}", self.key.1);
             self.record_repair(&target.partition);
         } else {
-            tracing::warn!(partition = %name, "skipped the corrupt records at offsets {}", list_ranges(&skipped));
-            let count: Offset = skipped.iter().map(|range| range.end - range.start).sum();
-            findings.skipped_offsets.fetch_add(count.unsigned_abs(), Ordering::Relaxed);
+            findings.record_skip(&name, &skipped);
         }
         if !restores_original {
             tracing::warn!(partition = %name, "the only intact copy of the repaired batches was compacted differently, so deleted keys may reappear");

@@ -3,9 +3,10 @@
 //! A failed read, a compaction or the scrubber reports a segment to `corruption`. An [`attempt`] reads
 //! it again, and fetches the missing offsets from other replicas ([`peers`]) or from object storage.
 //! Only a complete and verified segment replaces the old one. [`quarantine`] expires the files that
-//! replicas have given up.
+//! replicas have given up. [`objects`] repairs tiered storage.
 
 mod attempt;
+mod objects;
 mod peers;
 mod quarantine;
 mod recopy;
@@ -19,7 +20,7 @@ use raftsman_types::{Offset, TopicIdPartition};
 
 use self::attempt::Attempt;
 use crate::ReplicaManager;
-use crate::corruption::{Corruption, Obstacle, RepairStatus, SegmentKey};
+use crate::corruption::{Corruption, Findings, Obstacle, RepairStatus, SegmentKey};
 use crate::manager::Replicas;
 use crate::partition::core::Core;
 
@@ -36,6 +37,13 @@ pub struct SkipOutcome {
 
 /// Runs until the replicas are shut down or dropped.
 pub(crate) async fn drive(core: Arc<Core>, inner: Weak<Replicas>) {
+    tokio::select! {
+        () = drive_segments(&core, &inner) => {}
+        () = objects::drive(&core, &inner) => {}
+    }
+}
+
+async fn drive_segments(core: &Core, inner: &Weak<Replicas>) {
     let mut review_at = core.now();
     while let Some(inner) = inner.upgrade() {
         let manager = ReplicaManager { inner };
@@ -70,6 +78,7 @@ impl ReplicaManager {
     pub fn repair_status(&self) -> RepairStatus {
         let (state, image) = (&self.inner.core.findings, self.inner.core.image());
         let mut findings = state.describe();
+        findings.extend(self.describe_corrupt_objects());
         findings.extend(self.inner.damaged.lock().iter().filter_map(|(at, replica)| {
             let topic = Arc::clone(&image.topic(at.topic_id)?.name);
             let message = format!(
@@ -94,20 +103,24 @@ impl ReplicaManager {
     /// intact copy. Intact records are never skipped.
     pub fn skip_corrupt(&self, at: TopicIdPartition, offsets: Range<Offset>) -> crate::BoxFuture<'_, SkipOutcome> {
         Box::pin(async move {
-            let (findings, mut outcome) = (&self.inner.core.findings, SkipOutcome::default());
+            let findings = &self.inner.core.findings;
+            let mut outcome = SkipOutcome::default();
             for key in findings.of_partition(at) {
                 outcome.skipped.extend(self.attempt_repair(key, Some(offsets.clone())).await);
             }
+            let of_objects = self.skip_corrupt_objects(at, &offsets).await;
+            outcome.skipped.extend(of_objects.skipped);
             let overlaps = |left: &Range<Offset>| left.start < offsets.end && offsets.start < left.end;
             let is_left = |left: &Corruption| left.at == at && left.offsets.as_ref().is_none_or(overlaps);
-            outcome.obstacle = self.repair_status().findings.into_iter().find(is_left).map(|left| left.message);
+            let left = self.repair_status().findings.into_iter().find(is_left);
+            outcome.obstacle = of_objects.obstacle.or(left.map(|left| left.message));
             outcome
         })
     }
 
     /// Returns the offsets that were skipped.
     async fn attempt_repair(&self, key: SegmentKey, may_skip: Option<Range<Offset>>) -> Vec<Range<Offset>> {
-        let (core, findings) = (&self.inner.core, &self.inner.core.findings);
+        let findings = &self.inner.core.findings;
         let mut repairs = findings.repairs.lock().await;
         // A replica that was copied again leaves the repairs of its other segments behind.
         repairs.retain(|(at, _), _| findings.has_any(*at));
@@ -120,14 +133,18 @@ impl ReplicaManager {
             Err(obstacle) => obstacle,
         };
         repairs.extend(attempt.repair.map(|repair| (key, repair)));
-        let is_lost = obstacle == Obstacle::NoIntactCopy;
-        if let Some(Corruption { topic, message, .. }) = findings.postpone(key, obstacle, core.now()) {
+        self.postpone(findings, key, obstacle);
+        Vec::new()
+    }
+
+    fn postpone(&self, findings: &Findings, key: SegmentKey, obstacle: Obstacle) {
+        let is_lost = obstacle.needs_operator();
+        if let Some(Corruption { topic, message, .. }) = findings.postpone(key, obstacle, self.inner.core.now()) {
             let partition = format!("{topic}-{}", key.0.partition);
             match is_lost {
                 true => tracing::error!(%partition, "{message}"),
                 false => tracing::warn!(%partition, "{message}"),
             }
         }
-        Vec::new()
     }
 }

@@ -95,7 +95,7 @@ impl ReplicaManager {
     }
 
     /// Reads from the replica or, failing that, from what is valid in its files or in quarantine.
-    fn read_range(&self, at: TopicIdPartition, wanted: Range<Offset>) -> Result<RangeResponse, String> {
+    pub(super) fn read_range(&self, at: TopicIdPartition, wanted: Range<Offset>) -> Result<RangeResponse, String> {
         let inner = &self.inner;
         let replica = inner.partitions.read().get(&at).cloned();
         let is_intact = || replica.is_some() && !inner.core.findings.has_any(at);

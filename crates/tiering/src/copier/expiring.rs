@@ -49,7 +49,7 @@ impl<L: Leader> Round<'_, L> {
                 manifest.retire_first(retired_at);
             } else if first.is_page {
                 let page = load_page(self.leader.bucket(), self.key(&first.page_object())).await?;
-                manifest.unfold_first(page, retired_at);
+                manifest.unfold(0, page, retired_at);
             } else {
                 break;
             }

@@ -8,6 +8,7 @@ mod deleting;
 mod expiring;
 mod leader;
 mod recovery;
+mod repairing;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -61,6 +62,7 @@ struct Digest {
     retired: Option<(i64, u64)>,
     compacted_upto: Offset,
     was_compactable: bool,
+    corrupt: Vec<Offset>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -275,6 +277,7 @@ impl<L: Leader> Round<'_, L> {
                     retired: retired.filter(|(at_ms, _)| *at_ms > deleted_through_ms).min(),
                     compacted_upto: manifest.compacted_upto,
                     was_compactable: manifest.was_compactable,
+                    corrupt: manifest.corrupt.clone(),
                 }
             }
         };

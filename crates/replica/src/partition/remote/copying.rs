@@ -9,8 +9,8 @@ use raftsman_log::{ReadError, SegmentSpan, TransactionMarker};
 use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogUse};
 use raftsman_records::{BatchHeader, split_batches};
 use raftsman_tiering::{
-    Aborted, Batches, Bucket, Copier, CopyError, Folder, Leader, ListedBackups, LocalLog, Policy, Progress, Retention,
-    Span,
+    Aborted, Batches, Bucket, Copier, CopyError, Folder, Leader, ListedBackups, LocalLog, ObjectRepair, Policy,
+    Progress, Retention, Span,
 };
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 use tokio::sync::OwnedSemaphorePermit;
@@ -65,14 +65,11 @@ impl Partition {
     pub(super) async fn run_copier(self: Arc<Self>, remote: Arc<Remote>) {
         let mut slot = self.copier.copier.lock().await;
         self.copier.is_queued.store(false, Ordering::Release);
-        let epoch = self.state.lock_for_visit().copying_epoch();
-        let (Some(epoch), Some(folder)) = (epoch, self.folder()) else { return *slot = None };
-        slot.take_if(|copier| copier.leader_epoch() != epoch);
-        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(folder, epoch, self.core.wall_time())));
-        let leader = CopyingLeader { partition: Arc::clone(&self), remote, epoch };
+        let Some((copier, leader)) = self.current_copier(&mut slot, remote) else { return *slot = None };
         loop {
             let outcome = copier.round(&leader).await;
             leader.update(|state| state.has_searched = copier.has_searched());
+            self.report_copier_findings(copier, outcome.as_ref().err());
             match outcome {
                 Ok(Progress::More) => {}
                 Ok(Progress::Done) | Err(CopyError::Superseded) => return,
@@ -84,6 +81,55 @@ impl Partition {
                 }
             }
         }
+    }
+
+    /// The copier of the current leader epoch, if this replica leads.
+    fn current_copier<'a>(
+        self: &Arc<Self>,
+        slot: &'a mut Option<Box<Copier>>,
+        remote: Arc<Remote>,
+    ) -> Option<(&'a mut Copier, CopyingLeader)> {
+        let epoch = self.state.lock_for_visit().copying_epoch()?;
+        let folder = self.folder()?;
+        slot.take_if(|copier| copier.leader_epoch() != epoch);
+        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(folder, epoch, self.core.wall_time())));
+        Some((copier, CopyingLeader { partition: Arc::clone(self), remote, epoch }))
+    }
+
+    fn report_copier_findings(&self, copier: &Copier, error: Option<&CopyError>) {
+        if self.state.lock_for_visit().tiered().is_none() {
+            return;
+        }
+        for offset in copier.corrupt_offsets() {
+            self.report_corrupt_object(*offset, &format!("the object at offset {offset} is marked as corrupt"));
+        }
+        // Before its search, the copier may still find a newer manifest.
+        if let Some(CopyError::Bucket(error)) = error
+            && error.is_corruption()
+            && copier.has_searched()
+        {
+            self.report_corrupt_object(0, &error.to_string());
+        }
+    }
+
+    /// See [`Copier::mark`]. After a failure, the next leader has to find the corruption again.
+    pub async fn mark_object(self: &Arc<Self>, offset: Offset, is_corrupt: bool) {
+        let mut slot = self.copier.copier.lock().await;
+        let current = self.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));
+        let Some((copier, leader)) = current else { return };
+        if let Err(error) = copier.mark(&leader, offset, is_corrupt).await {
+            tracing::debug!(partition = %self.name(), "cannot record whether an object is corrupt: {error}");
+        }
+    }
+
+    /// See [`Copier::replace_corrupt`].
+    pub async fn replace_object(self: &Arc<Self>, repair: &ObjectRepair) -> Result<(), CopyError> {
+        let mut slot = self.copier.copier.lock().await;
+        let current = self.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));
+        let (copier, leader) = current.ok_or(CopyError::Superseded)?;
+        copier.replace_corrupt(&leader, repair).await?;
+        self.queue_copier();
+        Ok(())
     }
 
     pub(super) fn folder(&self) -> Option<Folder> {

@@ -162,7 +162,7 @@ impl Partition {
         };
         let object = loaded.map_err(|error| {
             self.core.incident_in(self.at, Incident::RemoteReadFailed, || format!("{} ({error})", self.name()));
-            if matches!(error, BucketError::Damaged { .. }) { FetchError::Damaged } else { FetchError::Bucket }
+            self.load_failed(&address, &error)
         });
         // A simulation has no runtime.
         if object.is_err() && tokio::runtime::Handle::try_current().is_ok() {

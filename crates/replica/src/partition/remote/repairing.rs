@@ -1,16 +1,55 @@
-//! Reads batches from object storage for the repair of a segment.
+//! Reads batches from object storage for the repair of a segment, and finds corrupt objects.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftsman_log::CopiedRange;
 use raftsman_records::split_batches;
-use raftsman_tiering::{BucketError, Reader, RemoteReadError};
+use raftsman_tiering::{Address, BucketError, Examined, Reader, RemoteReadError, examine};
 use raftsman_types::Offset;
 
+use crate::FetchError;
 use crate::partition::Partition;
 
 impl Partition {
+    /// Has the object that begins at this offset checked, and repaired if it is corrupt.
+    pub(super) fn report_corrupt_object(&self, offset: Offset, cause: &str) {
+        if self.core.object_findings.report((self.at, offset), &self.topic, cause) {
+            tracing::warn!(partition = %self.name(), "checking tiered storage: {cause}");
+        }
+    }
+
+    /// Reports an object whose load has failed, except in an outage, and returns the reader's error.
+    pub(super) fn load_failed(&self, address: &Address, error: &BucketError) -> FetchError {
+        let offset = self.state.lock().tiered().map(|log| address.first_offset(log));
+        let Some(offset) = offset.filter(|_| error.is_corruption()) else { return FetchError::Bucket };
+        self.report_corrupt_object(offset, &error.to_string());
+        match self.core.object_findings.is_unrecoverable((self.at, offset)) {
+            true => FetchError::Damaged,
+            false => FetchError::Bucket,
+        }
+    }
+
+    /// Reads the first piece from an offset on, past the cache, and reports it if it is corrupt. Only the
+    /// leader of a tiered log finds a piece.
+    ///
+    /// # Errors
+    /// The object storage is unavailable.
+    pub async fn examine_object(&self, offset: Offset) -> Result<Examined, BucketError> {
+        let (log, local_start) = {
+            let state = self.state.lock();
+            (state.copying_epoch().and(state.tiered().cloned()), state.log.log_start_offset())
+        };
+        let (Some(log), Some(remote), Some(folder)) = (log, &self.core.remote, self.folder()) else {
+            return Ok(Examined::Intact(None));
+        };
+        let examined = examine(&remote.reading, &folder, &log, local_start, offset).await?;
+        if let Examined::Corrupt(repair) = &examined {
+            self.report_corrupt_object(repair.offsets().start, &repair.cause.to_string());
+        }
+        Ok(examined)
+    }
+
     /// The first batches that tiered storage or the backup has of these offsets.
     ///
     /// # Errors

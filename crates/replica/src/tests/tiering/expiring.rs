@@ -97,7 +97,8 @@ fn copying_goes_on_when_the_records_of_a_lost_manifest_are_deleted() {
     tiering.block_on(1, tiering.bucket.delete(tiering.bucket.memory.objects().into_keys().collect())).unwrap();
     tiering.write(&[2]);
     await_condition("copying fails", || tiering.manager(1).metrics().failed_copies.get() > 1);
-    assert_eq!((tiering.list(-2), tiering.fetch(read_at(0))), (Ok(0), Err(FetchError::Bucket)));
+    assert_eq!(tiering.list(-2), Ok(0));
+    await_condition("the loss is confirmed", || tiering.fetch(read_at(0)).unwrap_err() == FetchError::Damaged);
     assert_eq!(tiering.delete_before(1), Ok(1));
     tiering.await_off_disks();
     assert_eq!(tiering.read(1), [2]);

@@ -5,6 +5,7 @@ mod backups;
 mod expiring;
 mod leaders;
 mod reading;
+mod repair;
 
 use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut, Range};

@@ -125,7 +125,7 @@ fn a_damaged_object_is_never_served() {
         let mut damaged = object.to_vec();
         damaged[position] ^= 1;
         tiering.block_on(1, tiering.bucket.put(&key, vec![damaged.into()])).unwrap();
-        assert_eq!(tiering.fetch(read_at(0)), Err(FetchError::Damaged));
+        await_condition("no copy is found", || tiering.fetch(read_at(0)).unwrap_err() == FetchError::Damaged);
     }
     tiering.block_on(1, tiering.bucket.put(&key, vec![object])).unwrap();
     assert_eq!(tiering.read(0), [1]);

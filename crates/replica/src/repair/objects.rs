@@ -1,0 +1,155 @@
+//! Repairs corrupt objects in tiered storage from the replicas, one at a time. Only leaders do that.
+
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+
+use raftsman_tiering::{Examined, ObjectRepair};
+use raftsman_types::{BrokerId, Offset, TopicIdPartition};
+
+use super::peers::Peer;
+use super::{SkipOutcome, blocking};
+use crate::ReplicaManager;
+use crate::corruption::{Corruption, Obstacle, list_ranges};
+use crate::manager::Replicas;
+use crate::partition::Partition;
+use crate::partition::core::Core;
+
+/// Runs beside the repair of segments, which an object storage outage must not delay.
+pub(super) async fn drive(core: &Core, inner: &Weak<Replicas>) {
+    let findings = &core.object_findings;
+    loop {
+        match findings.next_due() {
+            Some((due, (at, offset))) if due <= core.now() => {
+                let Some(inner) = inner.upgrade() else { return };
+                let manager = ReplicaManager { inner };
+                if let Err(reason) = manager.repair_object(at, offset, None).await {
+                    manager.postpone(findings, (at, offset), Obstacle::Waiting(reason));
+                }
+            }
+            Some((due, _)) => drop(tokio::time::timeout(due.since(core.now()), findings.wake.notified()).await),
+            None => findings.wake.notified().await,
+        }
+    }
+}
+
+impl ReplicaManager {
+    /// The corrupt objects of the partitions that this broker still leads.
+    pub(super) fn describe_corrupt_objects(&self) -> Vec<Corruption> {
+        let core = &self.inner.core;
+        let image = core.image();
+        let mut findings = core.object_findings.describe();
+        findings.retain(|finding| image.partition(finding.at).is_some_and(|state| state.leader == Some(core.me())));
+        findings
+    }
+
+    /// Also examines the first of the offsets, because a new leader may have no finding yet.
+    pub(super) async fn skip_corrupt_objects(&self, at: TopicIdPartition, offsets: &Range<Offset>) -> SkipOutcome {
+        let mut outcome = SkipOutcome::default();
+        let known = self.inner.core.object_findings.of_partition(at);
+        for (_, offset) in known.into_iter().chain([(at, offsets.start)]) {
+            match self.repair_object(at, offset, Some(offsets)).await {
+                Ok(skipped) => outcome.skipped.extend(skipped),
+                Err(reason) => outcome.obstacle = Some(reason),
+            }
+        }
+        outcome
+    }
+
+    /// Returns the offsets that were skipped, or why the object could not be examined.
+    async fn repair_object(
+        &self,
+        at: TopicIdPartition,
+        offset: Offset,
+        may_skip: Option<&Range<Offset>>,
+    ) -> Result<Vec<Range<Offset>>, String> {
+        let findings = &self.inner.core.object_findings;
+        let _one_at_a_time = findings.repairs.lock().await;
+        let Some(partition) = self.partition(at) else {
+            findings.remove((at, offset));
+            return Ok(Vec::new());
+        };
+        let examined = partition.examine_object(offset).await.map_err(|error| error.to_string())?;
+        if !matches!(&examined, Examined::Corrupt(repair) if repair.offsets().start == offset) {
+            partition.mark_object(offset, false).await;
+            findings.remove((at, offset));
+        }
+        let Examined::Corrupt(mut repair) = examined else { return Ok(Vec::new()) };
+        let key = (at, repair.offsets().start);
+        if findings.confirm(key, repair.missing()) {
+            self.inner.core.findings.found.fetch_add(1, Ordering::Relaxed);
+        }
+        match self.replace_object(&partition, &mut repair, may_skip).await {
+            Ok(()) => {
+                self.record_replacement(&partition, &repair);
+                findings.remove(key);
+                Ok(repair.missing())
+            }
+            Err(obstacle) => {
+                partition.mark_object(key.1, true).await;
+                findings.confirm(key, repair.missing());
+                self.postpone(findings, key, obstacle);
+                Ok(Vec::new())
+            }
+        }
+    }
+
+    async fn replace_object(
+        &self,
+        partition: &Arc<Partition>,
+        repair: &mut ObjectRepair,
+        may_skip: Option<&Range<Offset>>,
+    ) -> Result<(), Obstacle> {
+        let state = self.inner.core.current_image().and_then(|image| image.partition(partition.at).cloned());
+        let state = state.ok_or_else(|| Obstacle::Waiting("the broker has no current metadata".to_owned()))?;
+        let mut unavailable = None;
+        for id in state.replicas.iter().copied() {
+            if let Err(reason) = self.fill_object(partition.at, repair, id).await {
+                unavailable = Some(format!("broker {id} may have the records, but {reason}"));
+            }
+        }
+        if let Some(reason) = unavailable.filter(|_| !repair.missing().is_empty()) {
+            return Err(Obstacle::Waiting(reason));
+        }
+        repair.discard_undecided();
+        let is_given_up =
+            |lost: &Range<Offset>| may_skip.is_some_and(|it| it.start <= lost.start && lost.end <= it.end);
+        if !repair.missing().iter().all(is_given_up) {
+            return Err(if repair.is_piece() { Obstacle::NoIntactCopy } else { Obstacle::NoManifest });
+        }
+        partition.replace_object(repair).await.map_err(|error| Obstacle::Waiting(error.to_string()))
+    }
+
+    /// Asks one broker, which may be this one, for the missing offsets.
+    async fn fill_object(&self, at: TopicIdPartition, repair: &mut ObjectRepair, id: BrokerId) -> Result<(), String> {
+        let core = &self.inner.core;
+        let mut peer = Peer::new(core, id);
+        let mut wanted = if repair.is_piece() { repair.missing() } else { Vec::new() };
+        while let Some(Range { start, end }) = wanted.pop() {
+            let manager = self.clone();
+            let response = match id == core.me() {
+                true => blocking(move || manager.read_range(at, start..end)).await?,
+                false => peer.read(at, start..end).await?,
+            };
+            let Some(copy) = response.copy.filter(|copy| copy.offsets.end > start) else { continue };
+            core.findings.fetched_bytes.fetch_add(copy.batches.len() as u64, Ordering::Relaxed);
+            let rest = copy.offsets.end..end;
+            if repair.fill(copy.offsets, copy.batches) && !rest.is_empty() {
+                wanted.push(rest);
+            }
+        }
+        Ok(())
+    }
+
+    fn record_replacement(&self, partition: &Partition, repair: &ObjectRepair) {
+        let findings = &self.inner.core.findings;
+        let skipped = repair.missing();
+        if skipped.is_empty() {
+            let offsets = list_ranges(&[repair.offsets()]);
+            tracing::info!(partition = %partition.name(), "repaired the object with offsets {offsets}");
+            findings.repaired.fetch_add(1, Ordering::Relaxed);
+        } else {
+            findings.record_skip(&partition.name(), &skipped);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Replaces a corrupt object of a tiered log. The replacement is an ordinary piece in a new manifest,
+//! so every later leader and every release reads it.
+
+use raftsman_metadata::{RemoteLog, RemoteLogUse};
+use raftsman_types::Offset;
+
+use super::{Copier, CopyError, Leader, Round};
+use crate::manifest::{Manifest, Retired};
+use crate::object::{damaged, load_index, load_page};
+use crate::piece::{Description, describe};
+use crate::stored_log::check_piece;
+use crate::{Aborted, ObjectRepair};
+
+impl Copier {
+    /// The first offsets of the objects that the manifest marks as corrupt, as of the last round.
+    pub fn corrupt_offsets(&self) -> &[Offset] {
+        self.digest.as_ref().map_or(&[], |digest| &digest.corrupt)
+    }
+
+    /// Records for later leaders whether the object that begins at this offset is corrupt. If the
+    /// manifest itself is corrupt, looks for a newer one instead.
+    ///
+    /// # Errors
+    /// [`CopyError`].
+    pub async fn mark(&mut self, leader: &impl Leader, offset: Offset, is_corrupt: bool) -> Result<(), CopyError> {
+        let mut round = self.repair_round(leader).await?;
+        let mut manifest = match round.take_manifest().await {
+            Err(CopyError::Bucket(error)) if error.is_corruption() => return round.recover_manifest().await.map(drop),
+            loaded => loaded?,
+        };
+        if manifest.corrupt.contains(&offset) == is_corrupt {
+            return Ok(());
+        }
+        manifest.corrupt.retain(|marked| *marked != offset);
+        manifest.corrupt.extend(is_corrupt.then_some(offset));
+        round.commit_manifest(manifest, round.log.clone()).await
+    }
+
+    /// Replaces a corrupt object. The offsets that are still missing become a gap.
+    ///
+    /// # Errors
+    /// [`CopyError`]. `Superseded` if the object is no longer in use.
+    pub async fn replace_corrupt(&mut self, leader: &impl Leader, repair: &ObjectRepair) -> Result<(), CopyError> {
+        let mut round = self.repair_round(leader).await?;
+        match round.log.manifest.as_deref() == Some(&repair.entry.name) {
+            true => round.replace_manifest(repair).await,
+            false => round.replace_entry(repair).await,
+        }
+    }
+
+    async fn repair_round<'a, L: Leader>(&'a mut self, leader: &'a L) -> Result<Round<'a, L>, CopyError> {
+        let local = leader.local_log().await?;
+        let log = local.remote.clone().filter(|log| log.usage == RemoteLogUse::Tiered).ok_or(CopyError::Superseded)?;
+        self.digest = None;
+        Ok(Round { copier: self, leader, local, log, manifest: None })
+    }
+}
+
+impl<L: Leader> Round<'_, L> {
+    /// Restored metadata may name a deleted manifest. Returns whether a successor was committed.
+    async fn recover_manifest(&mut self) -> Result<bool, CopyError> {
+        self.copier.is_damaged = true;
+        self.copier.has_searched = false;
+        self.recover().await
+    }
+
+    async fn replace_manifest(&mut self, repair: &ObjectRepair) -> Result<(), CopyError> {
+        let end = repair.entry.end;
+        if self.recover_manifest().await? || self.local.start.min(self.log.end) > end {
+            return Err(CopyError::Superseded);
+        }
+        let mut manifest = self.retire_everything().await?;
+        if self.log.start < end {
+            let described = self.put_replacement(repair, Vec::new()).await?;
+            manifest.push(described.piece, described.epochs);
+        }
+        self.commit_manifest(manifest, RemoteLog { end, ..self.log.clone() }).await
+    }
+
+    async fn replace_entry(&mut self, repair: &ObjectRepair) -> Result<(), CopyError> {
+        let old = &repair.entry;
+        let mut manifest = self.take_manifest().await?;
+        if repair.is_piece() {
+            self.unfold_at(&mut manifest, old.start).await?;
+        }
+        let position = manifest.pieces.iter().position(|entry| entry == old).ok_or(CopyError::Superseded)?;
+        let aborted = match &repair.aborted {
+            Some(aborted) => aborted.clone(),
+            None => self.rebuild_aborted(&mut manifest, repair).await?,
+        };
+        manifest.pieces[position] = self.put_replacement(repair, aborted).await?.piece;
+        let now = self.retirement_time();
+        manifest.retired.extend(old.objects().into_iter().map(|object| Retired::new(object, false, now)));
+        manifest.corrupt.retain(|marked| *marked != old.start);
+        self.commit_manifest(manifest, self.log.clone()).await
+    }
+
+    /// If a page has this offset, replaces the page by its pieces.
+    async fn unfold_at(&self, manifest: &mut Manifest, offset: Offset) -> Result<(), CopyError> {
+        let position = manifest.pieces.partition_point(|entry| entry.end <= offset);
+        if let Some(entry) = manifest.pieces.get(position).filter(|entry| entry.is_page) {
+            let page = load_page(self.leader.bucket(), self.key(&entry.page_object())).await?;
+            manifest.unfold(position, page, self.retirement_time());
+        }
+        Ok(())
+    }
+
+    /// The next piece, or else the local log, knows the outcome of a transaction that continues there.
+    async fn rebuild_aborted(&self, manifest: &mut Manifest, repair: &ObjectRepair) -> Result<Vec<Aborted>, CopyError> {
+        let (mut aborted, has_open) = repair.replay_transactions();
+        if !has_open {
+            return Ok(aborted);
+        }
+        let end = repair.entry.end;
+        self.unfold_at(manifest, end).await?;
+        aborted.extend(match manifest.pieces_from(end).first() {
+            Some(next) => load_index(self.leader.bucket(), self.key(&next.index_object())).await?.aborted,
+            None if end < self.local.last_stable_offset => self.leader.read(end, end + 1).await?.aborted,
+            None => return Err(CopyError::Local("a transaction is still open".to_owned())),
+        });
+        Ok(aborted)
+    }
+
+    /// Uploads the new piece, and reads it back.
+    async fn put_replacement(
+        &mut self,
+        repair: &ObjectRepair,
+        aborted: Vec<Aborted>,
+    ) -> Result<Description, CopyError> {
+        let start = repair.entry.start;
+        let chunks = repair.chunks();
+        let described = describe(self.new_name(start), start, &chunks, aborted, self.leader.now());
+        let mut described = described.ok_or(CopyError::Superseded)?;
+        described.piece.newest_ms = repair.entry.newest_ms;
+        self.copier.has_orphans_since.get_or_insert(self.leader.now());
+        self.put_piece(&described, vec![chunks.concat().into()]).await?;
+        let index = load_index(self.leader.bucket(), self.key(&described.piece.index_object())).await?;
+        let key = self.key(&described.piece.log_object());
+        let bytes = self.leader.bucket().get(&key, None).await?;
+        check_piece(&described.piece, &index, &bytes, start).map_err(damaged(key))?;
+        Ok(described)
+    }
+}
