@@ -101,6 +101,17 @@ fn a_failed_over_topic_blocks_a_promotion_only_if_something_may_be_missing() {
     old.commit("invoices", 2);
     assert_has(&problems(), &["offset 2 of the failed-over partition invoices-0"]);
     new.commit("invoices", 2);
+    new.run("link promote east --dry-run");
+    new.run(&format!("kafka-consumer-groups --delete --group {GROUP}"));
+    assert_has(&problems(), &["has none here"]);
+    new.commit("invoices", 3);
+    assert_has(&problems(), &["but 3 here, so it would skip records"]);
+    new.commit("invoices", 2);
+    new.delete_records("invoices", 1);
+    assert_has(&problems(), &["invoices: The topic was failed over"]);
+    old.delete_records("invoices", 1);
     new.write("invoices", "d");
     assert_has(&new.promote(""), &["2 topics of link east can now be written"]);
+    new.commit("invoices", 4);
+    new.promote("");
 }

@@ -2,7 +2,7 @@
 
 use raftsman_testkit::{PATIENCE, wait_until};
 
-use super::rig::{assert_has, start};
+use super::rig::{GROUP, assert_has, start};
 use super::streams::share;
 
 #[test]
@@ -23,6 +23,7 @@ fn a_rewind_removes_the_offsets_of_a_drill_but_not_those_of_a_moved_group() {
     new.commit("orders", 3);
     new.wait_for_output("link describe", "Groups in scope: 1 moved");
     new.run("link failover east");
+    new.try_run("link promote east --topic invoices").expect_err("the link no longer reads the source");
     new.run("link rewind east");
     new.promote("");
     assert_eq!(new.committed("orders"), Some(3));
@@ -76,8 +77,8 @@ fn neither_a_partial_promotion_nor_a_restart_turns_a_problem_into_a_moved_group(
 
 #[test]
 fn a_repeated_promotion_fails_only_for_the_topics_with_late_commits() {
-    let (_source, old) = start(&[]);
-    let (_destination, new) = start(&[]);
+    let (mut source, old) = start(&[]);
+    let (mut destination, new) = start(&[]);
     ["orders", "invoices", "unread"].iter().for_each(|topic| old.write(topic, "a b c"));
     old.commit("orders", 1);
     new.follow(&old, "");
@@ -92,4 +93,12 @@ fn a_repeated_promotion_fails_only_for_the_topics_with_late_commits() {
     new.promote("--topic unread");
     new.commit("orders", 2);
     new.promote("--topic orders");
+
+    source.kill_all_at_once();
+    destination.kill_all_at_once();
+    destination.start_nodes();
+    let printed = new.try_run("link promote east --topic invoices").expect_err("the late commit is stored");
+    assert_has(&printed, &["has reached offset 2 of invoices-0"]);
+    new.run(&format!("link exclude east --group {GROUP}"));
+    assert_has(&new.run("link delete east"), &["unknown", "deleted"]);
 }

@@ -10,6 +10,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::error::LinkError;
+use crate::late_commits::known_late_commits;
 use crate::rewind::lower_offsets;
 use crate::round::{Round, pause};
 use crate::rules::account::{SourceUse, known_growth, source_use};
@@ -74,7 +75,8 @@ pub(crate) async fn synchronize(running: Arc<RunningLink>) {
 /// The problems in the metadata count even if the source never responds.
 fn first_status(round: &Round<'_>) -> SyncStatus {
     // Every round reports an invalid pattern.
-    let notes = Selection::of(&round.link.settings).map(|it| known_growth(&round.running.name, round.link, &it));
+    let notes = Selection::of(&round.link.settings)
+        .map(|it| [known_growth(&round.running.name, round.link, &it), known_late_commits(round, &it)].concat());
     SyncStatus { notes: notes.unwrap_or_default(), ..SyncStatus::default() }
 }
 

@@ -11,6 +11,7 @@
 //! Reading order: `rules` (pure), `running`, `leader`, `fetcher`, `source`, `coordinator`, `service`.
 
 mod coordinator;
+mod deleted_records;
 mod error;
 mod fetcher;
 mod late_commits;

@@ -120,7 +120,7 @@ impl OffsetCopier {
     /// Starts with the groups that earlier link coordinators have seen move.
     pub fn restore(link: &Link) -> OffsetCopier {
         let mut copier = OffsetCopier::default();
-        for moved in stored_moves(link) {
+        for moved in stored_moves(link).filter(|it| it.source_offset >= 0) {
             let key = (moved.topic_id, moved.partition);
             let group = copier.groups.entry(moved.group_id).or_default();
             group.source.insert(key, moved.source_offset);
@@ -129,28 +129,35 @@ impl OffsetCopier {
         copier
     }
 
-    /// The offsets of all moved groups without a problem. `None` if the metadata is up to date.
-    pub fn changed_moves(&self, link: &Link) -> Option<Vec<MovedGroupOffset>> {
-        let mut moved = Vec::new();
-        let mut bytes = 0;
+    /// The `late` commits, and the offsets of all moved groups without a problem. `None` if the metadata is up to date.
+    pub fn changed_moves(&self, link: &Link, late: Vec<MovedGroupOffset>) -> Option<Vec<MovedGroupOffset>> {
+        let mut moved = late;
         for (id, group) in &self.groups {
             if group.standings.values().any(|it| it.is_problem(false)) {
                 continue;
             }
             for (&(topic_id, partition), &source_offset) in &group.source {
-                let has_moved = group.standings.get(&(topic_id, partition)) == Some(&Standing::Moved);
-                if has_moved && bytes < MAX_MOVED_OFFSETS_BYTES {
-                    bytes += id.len() + MOVED_OFFSET_BYTES;
+                if group.standings.get(&(topic_id, partition)) == Some(&Standing::Moved) {
                     moved.push(MovedGroupOffset { group_id: id.clone(), topic_id, partition, source_offset });
                 }
             }
         }
+        let mut bytes = 0;
+        moved.retain(|it| {
+            bytes += it.group_id.len() + MOVED_OFFSET_BYTES;
+            bytes <= MAX_MOVED_OFFSETS_BYTES
+        });
         (moved != Vec::from_iter(stored_moves(link))).then_some(moved)
     }
 
     /// Called before every round, also before those that do not reach the source.
     pub fn observe(&mut self, image: &MetadataImage, link: &Link) {
         self.restarted.retain(|id, _| image.mirrors.contains_key(id));
+        // No round updates the standings of a promoted or deleted topic, so their problems would never end.
+        let is_final = |id| image.mirrors.get(&TopicId(id)).is_none_or(|it| it.state == LinkState::Promoted);
+        for group in self.groups.values_mut() {
+            group.standings.retain(|(id, _), it| !(it.is_problem(false) && is_final(*id)));
+        }
         self.is_migrating = image.deleted_mirrors_of(link.id).next().is_some();
         for (id, mirror) in image.mirrors.iter().filter(|(_, it)| it.link_id == link.id) {
             self.is_migrating |= mirror.state == LinkState::Promoted;
@@ -384,4 +391,28 @@ pub(crate) fn topic_names(image: &MetadataImage, offsets: &[&KeptOffset]) -> Vec
 
 fn newest_epoch(group: &LinkedGroup) -> i64 {
     group.offsets.iter().map(|it| it.mirror_epoch).max().unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_metadata::MovedOffset;
+
+    use super::*;
+    use crate::rules::account_tests::link;
+
+    #[test]
+    fn a_late_commit_is_no_move_and_a_stale_standing_hides_none() {
+        let offset = |id: &str, source_offset| MovedOffset {
+            group_id: id.into(),
+            topic_id: TopicId::ZERO,
+            partition: 0,
+            source_offset,
+        };
+        let link = Link { moved_offsets: vec![offset("late", -5), offset("moved", 0)], ..link(LinkState::Following) };
+        let mut copier = OffsetCopier::restore(&link);
+        assert_eq!(copier.groups.len(), 1);
+        copier.groups.values_mut().next().unwrap().standings.insert((Uuid([1; 16]), 0), Standing::Ahead);
+        copier.observe(&MetadataImage::default(), &link);
+        assert_eq!(copier.changed_moves(&link, stored_moves(&link).take(1).collect()), None);
+    }
 }

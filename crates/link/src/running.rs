@@ -12,7 +12,7 @@ use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkRespons
 use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, CommitLinkOffsetsResponse};
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribeLinksResponse, LinkNote};
 use raftsman_replica::{Clock, ReplicaManager, SystemClock};
-use raftsman_types::{BrokerId, Counter, TopicId, TopicIdPartition};
+use raftsman_types::{BrokerId, Counter, Offset, TopicId, TopicIdPartition};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
@@ -38,6 +38,9 @@ pub trait LocalCluster: Send + Sync {
     ) -> BoxFuture<'_, Result<CommitLinkOffsetsResponse, ClusterError>>;
 
     fn group_coordinator(&self, group_id: &str) -> Option<BrokerId>;
+
+    /// A partition's log start offset, if its leader reports it.
+    fn log_start(&self, leader: BrokerId, topic: Str, partition: i32) -> BoxFuture<'_, Option<Offset>>;
 }
 
 /// The parts of a broker that links use.

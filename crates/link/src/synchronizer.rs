@@ -8,6 +8,7 @@ use raftsman_protocol::messages::alter_link::{LinkSync, MirrorUpdate, UpdatedFai
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use raftsman_types::TopicId;
 
+use crate::deleted_records::report_deleted_records;
 use crate::error::LinkError;
 use crate::late_commits::{LateCommits, promoted_offsets};
 use crate::offsets::{CopiedGroups, OffsetCopier};
@@ -69,6 +70,7 @@ impl Synchronizer {
             let grown_topics = account.new_growth(&survey, &ends, &notes);
             round.send(LinkSync { grown_topics, ..LinkSync::default() }).await?;
         }
+        report_deleted_records(round, &source, &survey, &mut notes).await;
 
         // The offsets of a recreated topic do not belong to the copy.
         status.topics.retain(|it| {
@@ -113,11 +115,11 @@ impl Synchronizer {
         }
         let promoted = promoted_offsets(round, status, &groups);
         let mut copied = self.offsets.copy(round, status, groups, notes).await;
+        let late = self.late_commits.check(round, &source.selection, promoted, &mut copied, notes).await;
         if features::has_link_accounts(round.image) {
-            let moved_offsets = self.offsets.changed_moves(round.link);
+            let moved_offsets = self.offsets.changed_moves(round.link, late);
             round.send(LinkSync { moved_offsets, ..LinkSync::default() }).await?;
         }
-        self.late_commits.check(round, promoted, &mut copied, notes).await;
         copied.is_complete &= notes.iter().all(|it| it.kind != NoteKind::Unreachable.name());
         Ok(copied)
     }

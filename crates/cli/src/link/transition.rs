@@ -49,8 +49,12 @@ pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Fail
     print_losses(&link, |state| state == "failed-over", "was aborted");
     let mut missing = problem_notes(&link);
     let has_failed_over_topic = link.topics.iter().any(|it| it.state == "failed-over");
-    if link.state == "failed-over" && (topics.is_empty() || has_failed_over_topic) {
-        missing.push("The link was failed over, so it is unknown what the source has.".to_owned());
+    if matches!(&*link.state, "failing-over" | "failed-over") {
+        missing.push(format!(
+            "The link was failed over, so it is unknown what the source has. To keep the topics as they are, run \
+             `raftsman link delete {0}`. After a drill, run `raftsman link rewind {0}` and promote again.",
+            link.name
+        ));
     }
     // Only the promotion of the whole link verifies a failed-over topic.
     if has_failed_over_topic && link.state != "promoted" && is_source_unreadable(&link) {

@@ -153,11 +153,7 @@ impl<'a> Account<'a> {
 
     /// The topics that a failover has left behind while the link continues.
     fn failed_over(&self, latest: &MetadataImage, survey: &Survey, ends: &SourceEnds) -> Vec<LinkNote> {
-        let continues = match self.link.state {
-            LinkState::Promoting => true,
-            LinkState::Following | LinkState::Paused => !self.read_only.is_empty(),
-            _ => false,
-        };
+        let continues = matches!(self.link.state, LinkState::Following | LinkState::Paused | LinkState::Promoting);
         // Without exclusions, the operator could not accept the problem.
         if !continues || !features::has_link_accounts(latest) {
             return Vec::new();
@@ -227,7 +223,7 @@ impl<'a> Account<'a> {
     }
 }
 
-/// Whether a writable topic has every record of its source, as after a promotion.
+/// Whether a writable topic has received every record of its source. `deleted_records` checks that they remain.
 fn has_all_records(image: &MetadataImage, source: &SourceTopic, ends: &SourceEnds) -> bool {
     let Some(mirror) = image.topic_ids.get(&*source.name).and_then(|id| image.mirrors.get(id)) else { return false };
     let Some(Ok(source_ends)) = ends.get(&source.name) else { return false };

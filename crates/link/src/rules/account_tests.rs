@@ -12,10 +12,8 @@ use super::topics::Selection;
 const COPIED: Uuid = Uuid([1; 16]);
 const RECREATED: Uuid = Uuid([2; 16]);
 
-/// The notes about one source topic, with `!` for a problem. The link has promoted `moved` and failed over
-/// `drilled` at offset 5, and has seen `grown` grow.
-fn account_of(state: LinkState, name: &'static str, topic_id: Uuid, ends: Result<&[Offset], NoteKind>) -> String {
-    let link = Link {
+pub fn link(state: LinkState) -> Link {
+    Link {
         id: Uuid([7; 16]),
         epoch: 1,
         state,
@@ -24,8 +22,15 @@ fn account_of(state: LinkState, name: &'static str, topic_id: Uuid, ends: Result
         owner_address: None,
         settings: LinkSettings::default(),
         moved_offsets: Vec::new(),
-        grown_topics: [("grown".to_owned(), 90)].into_iter().filter(|(topic, _)| topic == name).collect(),
-    };
+        grown_topics: Default::default(),
+    }
+}
+
+/// The notes about one source topic, with `!` for a problem. The link has promoted `moved` and failed over
+/// `drilled` at offset 5, and has seen `grown` grow.
+fn account_of(state: LinkState, name: &'static str, topic_id: Uuid, ends: Result<&[Offset], NoteKind>) -> String {
+    let grown_topics = [("grown".to_owned(), 90)].into_iter().filter(|(topic, _)| topic == name).collect();
+    let link = Link { grown_topics, ..link(state) };
     let mut image = MetadataImage::default();
     image.features.insert(features::RAFTSMAN_METADATA_VERSION.into(), 4);
     for (topic, is_failed_over) in [("moved", false), ("drilled", true)] {
@@ -52,6 +57,7 @@ fn every_source_topic_is_accounted_for() {
         (Following, "new", COPIED, Ok(&[0][..]), "topic!"),
         (Following, "new", COPIED, Err(NoteKind::Permission), "permission!"),
         (Paused, "new", COPIED, Ok(&[9]), "topic!"),
+        (Following, "drilled", COPIED, Ok(&[5]), "failed-over! deleted"),
         (Promoting, "drilled", COPIED, Ok(&[5]), "failed-over! deleted"),
         (Promoting, "moved", COPIED, Ok(&[5]), "deleted"),
         (FailedOver, "drilled", COPIED, Ok(&[5]), "deleted"),

@@ -2,7 +2,7 @@
 
 pub mod account;
 #[cfg(test)]
-mod account_tests;
+pub mod account_tests;
 pub mod batches;
 pub mod copy;
 #[cfg(test)]

@@ -80,14 +80,19 @@ async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, Stri
         return Ok(Vec::new());
     }
     drop(image);
-    let Some(link) = ctx.state.links.checked(name).await else { return Ok(Vec::new()) };
+    let Some(mut link) = ctx.state.links.checked(name).await else { return Ok(Vec::new()) };
+    let unchecked = link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name());
+    // All topics are writable, so the source may have been shut down.
+    if link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name() && it.subject.is_empty()) {
+        link.sync_error = None;
+        link.notes.retain(|it| it.kind != NoteKind::Unchecked.name());
+    }
     if !raftsman_link::problems(&link).is_empty() {
         return Err(format!(
             "The link {name} has problems, so something in its source may be missing here. `raftsman link describe \
              {name}` shows them. To accept them, add --force."
         ));
     }
-    let unchecked = link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name());
     Ok(Vec::from_iter(unchecked.then(|| AlterNote {
         kind: NoteKind::Unchecked.name().into(),
         message: "The source cannot be read, so it is unknown whether it has new records.".into(),

@@ -1,7 +1,7 @@
 //! CommitLinkOffsets: stores the source cluster's offsets for groups that this broker coordinates.
 //! The mirror epochs keep a late request from overwriting the offsets of a promoted topic, and
 //! `replaces_up_to` keeps the link from rewinding a group that has moved to this cluster.
-//! Offsets for writable topics are only compared.
+//! Offsets for writable topics are only compared: they have to be between `offset` and `replaces_up_to`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -148,7 +148,7 @@ async fn copy(
         let is_behind = offset.max(0) < sent.offset;
         let local = || KeptOffset { group_id: group.group_id.clone(), has_members: false, topic_id, partition, offset };
         if state_of(sent).is_some_and(LinkState::is_writable) {
-            kept.extend(is_behind.then(local));
+            kept.extend((is_behind || offset > sent.replaces_up_to).then(local));
         } else if offset > sent.offset.max(sent.replaces_up_to) {
             kept.push(local());
         } else if !(is_unchanged && group.skips_unchanged) {

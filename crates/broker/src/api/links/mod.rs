@@ -11,12 +11,14 @@ use std::time::Duration;
 use raftsman_coordinator::groups::Groups;
 use raftsman_link::{ClusterError, CredentialSettings, LinkHost, LinkService, LocalCluster};
 use raftsman_net::runtime::BoxFuture;
+use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, CommitLinkOffsetsResponse};
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribeLinksResponse};
+use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use raftsman_replica::ReplicaManager;
 use raftsman_settings::node;
-use raftsman_types::{BrokerId, Caller, ErrorCode};
+use raftsman_types::{BrokerId, Caller, ErrorCode, Offset};
 
 use super::admin::forward::ask_controller;
 use crate::cluster::{ControllerClient, MetadataCache};
@@ -24,6 +26,8 @@ use crate::config::BrokerConfig;
 use crate::coordinator::leader_of;
 use crate::peers::Peers;
 
+const LIST_OFFSETS_VERSION: i16 = 7;
+const EARLIEST_TIMESTAMP: i64 = -2;
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -103,5 +107,16 @@ impl LocalCluster for OwnCluster {
 
     fn group_coordinator(&self, group_id: &str) -> Option<BrokerId> {
         leader_of::<Groups>(&self.metadata.load(), group_id)
+    }
+
+    fn log_start(&self, leader: BrokerId, name: Str, partition_index: i32) -> BoxFuture<'_, Option<Offset>> {
+        Box::pin(async move {
+            let partitions =
+                vec![ListOffsetsPartition { partition_index, timestamp: EARLIEST_TIMESTAMP, ..Default::default() }];
+            let topics = vec![ListOffsetsTopic { name, partitions }];
+            let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
+            let response = self.peers.ask(leader, &request, LIST_OFFSETS_VERSION, REPORT_TIMEOUT).await.ok()?;
+            response.topics.first()?.partitions.first().filter(|it| it.error_code == 0).map(|it| it.offset)
+        })
     }
 }
