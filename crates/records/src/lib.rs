@@ -26,7 +26,7 @@ pub use batch::{DEFAULT_MAX_DECOMPRESSED_BYTES, RecordBatch};
 pub use builder::BatchBuilder;
 pub use compression::{Compression, CompressionError, decompress};
 pub use control::{ControlRecord, ControlRecordType, end_transaction_marker};
-pub use crc::crc32c;
+pub use crc::{crc32c, find_checksummed_length, find_flipped_bit};
 pub use error::{BatchError, DownConversionError, InvalidRecords, RecordError, RecordErrors, RecordFault};
 pub use header::{
     BATCH_HEADER_BYTES, BATCH_PREFIX_BYTES, BatchHeader, MAGIC_V2, NO_SEQUENCE, NO_TIMESTAMP,

@@ -11,7 +11,7 @@ use super::recovery::Keeping;
 use super::{Log, LogOpening, OpeningWork, Recovery};
 use crate::error::{IoContext, LogError, StorageError, segment_base_offset};
 use crate::fs::OpenMode;
-use crate::repair::SegmentBytes;
+use crate::repair::{SegmentBytes, keep_truncated, written_end};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
@@ -46,7 +46,10 @@ impl LogOpening {
         let keeping = Keeping { corrupt_segments: false, written_batches: true, truncated_in };
         let mut opened = self.clone().open_keeping(report, keeping);
         let Err(LogError::DamagedBelowRecoveryPoint { recovery_point, .. }) = opened else { return opened };
-        let Some(end) = end_of_log(&storage, recovery_point, may_lose_end)? else { return opened };
+        let (end, is_intact) = end_of_log(&storage, self.recovery_point, recovery_point, truncated_in)?;
+        if !is_intact && !may_lose_end {
+            return opened;
+        }
         let mut corrupt = Vec::new();
         while let Err(LogError::DamagedBelowRecoveryPoint { path, position, offset, .. }) = &opened {
             let Some(base_offset) = segment_base_offset(path) else { break };
@@ -100,23 +103,31 @@ fn add_segments(
     Ok(!new_bases.is_empty())
 }
 
-/// The end of a corrupt log. `None` if its last batches are lost, unless `may_lose_end` accepts that.
+/// The end of a corrupt log, which is at least `protected_end`, and whether its last batch is intact.
+/// A torn write after that batch does not count, and the repair will remove it.
 fn end_of_log(
     storage: &LogStorage,
     recovery_point: Offset,
-    may_lose_end: bool,
-) -> Result<Option<Offset>, StorageError> {
+    protected_end: Offset,
+    quarantine: Option<&Path>,
+) -> Result<(Offset, bool), StorageError> {
     let lengths = segment_lengths(storage)?;
-    let known_end = lengths.keys().copied().fold(recovery_point, Offset::max);
-    let (mut end, mut is_intact) = (0, false);
-    if let Some((base_offset, _)) = lengths.iter().rfind(|(_, length)| **length > 0) {
-        let path = Segment::log_path(storage, *base_offset);
-        if let Some(file) = SegmentBytes::open(&*storage.fs, &path, *base_offset..Offset::MAX, None)? {
-            file.visit_valid(|position, header, bytes| {
-                (end, is_intact) = (header.next_offset(), position + bytes.len() as u64 == file.length);
-                ControlFlow::Continue(())
-            })?;
-        }
+    let known_end = lengths.keys().copied().fold(protected_end, Offset::max);
+    let Some((&base_offset, _)) = lengths.iter().rfind(|(_, length)| **length > 0) else {
+        return Ok((known_end, false));
+    };
+    let path = Segment::log_path(storage, base_offset);
+    let (mut end, mut tail) = (base_offset, 0);
+    if let Some(mut file) = SegmentBytes::open(&*storage.fs, &path, base_offset..Offset::MAX, None)? {
+        file.unflushed_from = recovery_point;
+        file.visit_valid(|position, header, bytes| {
+            (end, tail) = (header.next_offset(), position + bytes.len() as u64);
+            ControlFlow::Continue(())
+        })?;
     }
-    Ok((may_lose_end || (is_intact && end >= known_end)).then_some(end.max(known_end)))
+    let known_end = known_end.max(written_end(&*storage.fs, &path, tail, end, false)?.unwrap_or(end));
+    if end == known_end {
+        keep_truncated(storage, quarantine, base_offset, Some(tail))?;
+    }
+    Ok((known_end, end == known_end))
 }

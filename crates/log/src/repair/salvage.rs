@@ -12,6 +12,7 @@ use crate::atomic_file::{parent, remove_if_there};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{FileSystem, OpenMode};
 use crate::log::base_offset_of;
+use crate::scanner::Scanned;
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
@@ -78,7 +79,7 @@ pub fn last_salvageable_batch(
     Ok(last)
 }
 
-/// Keeps a segment, or its bytes from `cut_at` on, in `directory` if a batch there is valid.
+/// Keeps a segment, or its bytes from `cut_at` on, in `directory` if a batch there is valid or has its full length.
 /// Recovery is about to remove them, but they may have been acknowledged after the last checkpoint.
 pub(crate) fn keep_truncated(
     storage: &LogStorage,
@@ -91,12 +92,13 @@ pub(crate) fn keep_truncated(
     };
     // With an end, even a single batch after the corrupt one is valid.
     let Some(segment) = SegmentBytes::open(fs, &from, base_offset..Offset::MAX - 1, None)? else { return Ok(()) };
-    let (position, mut has_valid) = (cut_at.unwrap_or(0), false);
+    let position = cut_at.unwrap_or(0);
+    let mut has_batch = matches!(segment.header_at(position)?, Scanned::Batch(_));
     segment.visit_valid_from(position, |_, _, _| {
-        has_valid = true;
+        has_batch = true;
         ControlFlow::Break(())
     })?;
-    if !has_valid {
+    if !has_batch {
         return Ok(());
     }
     let to = directory.join(from.file_name().unwrap_or_default());
@@ -111,7 +113,7 @@ pub(crate) fn keep_truncated(
         [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).context("sync", path))
     };
     match keep() {
-        Ok(()) => tracing::warn!(path = %to.display(), "keeping the valid batches after a corrupt one in quarantine"),
+        Ok(()) => tracing::warn!(path = %to.display(), "keeping the batches that recovery truncates in quarantine"),
         // The log would never open otherwise.
         Err(error) if error.is_transient() => tracing::error!(%error, "cannot keep the batches after a corrupt one"),
         Err(error) => return Err(error),

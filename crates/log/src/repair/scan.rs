@@ -6,20 +6,30 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_records::{BATCH_HEADER_BYTES, BatchHeader, RecordBatch};
+use raftsman_records::{
+    BATCH_HEADER_BYTES, BATCH_PREFIX_BYTES, BatchHeader, MAGIC_V2, RecordBatch, find_checksummed_length,
+};
 use raftsman_types::Offset;
 
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, FileSystem, OpenMode};
+use crate::fs::{File, FileSystem, OpenMode, read_full_at};
 use crate::scanner::{BatchScanner, Scanned};
 
 const BLOCK_BYTES: usize = 256 * 1024;
+/// The most invalid bytes that are examined at once.
+const EXAMINED_BYTES_MAX: u64 = 128 << 20;
+const LENGTH_FIELD: Range<usize> = 8..BATCH_PREFIX_BYTES;
+const MAGIC_POSITION: usize = 16;
+pub(super) const CRC_POSITION: usize = 17;
 
 /// The file of a segment, which may be corrupt.
 pub(crate) struct SegmentBytes<'a> {
     pub(crate) file: Arc<dyn File>,
     pub(crate) length: u64,
+    /// From this offset on, a batch after invalid ones must continue their offsets, because a crash
+    /// can leave stale blocks in the file.
+    pub(crate) unflushed_from: Offset,
     path: &'a Path,
     /// The segment's offsets. They end at `Offset::MAX` if the end is unknown.
     offsets: Range<Offset>,
@@ -39,7 +49,7 @@ impl<'a> SegmentBytes<'a> {
             opened => opened.context("open", path)?,
         };
         let length = file.length().context("read", path)?;
-        Ok(Some(SegmentBytes { file, length, path, offsets, epochs }))
+        Ok(Some(SegmentBytes { file, length, unflushed_from: Offset::MAX, path, offsets, epochs }))
     }
 
     /// Calls `visit` with the position, header and bytes of each valid batch.
@@ -57,20 +67,31 @@ impl<'a> SegmentBytes<'a> {
     ) -> Result<(), StorageError> {
         let mut scanner = self.scanner(position, BLOCK_BYTES);
         let (mut expected, mut is_searching) = (self.offsets.start, false);
+        // Where the invalid batches since the last valid one end, by their offset deltas and by their
+        // record counts. Either field may be the corrupt one.
+        let mut claimed = None::<[Offset; 2]>;
         while scanner.position() < self.length {
-            let Scanned::Batch(header) = scanner.header()? else {
-                is_searching = true;
-                scanner.advance(1);
-                continue;
-            };
-            if let Some(bytes) = self.validate(&mut scanner, &header, expected)? {
-                if visit(scanner.position(), &header, &bytes).is_break() {
-                    break;
+            if let Scanned::Batch(header) = scanner.header()? {
+                let continues = !is_searching && claimed.is_some_and(|ends| ends.contains(&header.base_offset));
+                let must_continue =
+                    claimed.is_some_and(|ends| ends[0].min(ends[1]).min(header.base_offset) >= self.unflushed_from);
+                let from = if continues { expected.max(header.base_offset) } else { expected };
+                if (continues || !must_continue)
+                    && let Some(bytes) = self.validate(&mut scanner, &header, from)?
+                {
+                    if visit(scanner.position(), &header, &bytes).is_break() {
+                        break;
+                    }
+                    (expected, is_searching, claimed) = (header.next_offset(), false, None);
+                    scanner.skip(&header);
+                    continue;
                 }
-                (expected, is_searching) = (header.next_offset(), false);
-                scanner.skip(&header);
-            } else if !is_searching && self.has_plausible_length(scanner.position(), &header)? {
-                // A search could mistake a record's value for a batch.
+            }
+            let [by_delta, by_count] = claimed.get_or_insert([expected; 2]);
+            // A search could mistake a record's value for a batch, so it is the last resort.
+            if !is_searching && let Some(header) = self.invalid_header(scanner.position(), expected)? {
+                *by_delta = by_delta.saturating_add(Offset::from(header.last_offset_delta) + 1);
+                *by_count = by_count.saturating_add(header.record_count.into());
                 scanner.skip(&header);
             } else {
                 is_searching = true;
@@ -80,12 +101,38 @@ impl<'a> SegmentBytes<'a> {
         Ok(())
     }
 
+    /// The header of an invalid batch, if its length is credible or can be corrected. The batch may
+    /// extend past the end of the file.
+    pub(super) fn invalid_header(&self, position: u64, expected: Offset) -> Result<Option<BatchHeader>, StorageError> {
+        if let Scanned::Batch(header) = self.header_at(position)?
+            && self.has_plausible_length(position, &header)?
+        {
+            return Ok(Some(header));
+        }
+        let bytes = self.read(position..self.length)?;
+        // Compaction leaves gaps, but the offsets of a segment span at most 32 bits.
+        let is_near = |header: &BatchHeader| u32::try_from(header.base_offset.saturating_sub(expected)).is_ok();
+        Ok(corrected_header(&bytes).or(BatchHeader::parse(&bytes).ok().filter(is_near)))
+    }
+
+    pub(super) fn read(&self, range: Range<u64>) -> Result<Vec<u8>, StorageError> {
+        let mut bytes =
+            vec![0; range.end.min(self.length).saturating_sub(range.start).min(EXAMINED_BYTES_MAX) as usize];
+        let read = read_full_at(&*self.file, &mut bytes, range.start).context("read", self.path)?;
+        bytes.truncate(read);
+        Ok(bytes)
+    }
+
+    pub(super) fn header_at(&self, position: u64) -> Result<Scanned<BatchHeader>, StorageError> {
+        self.scanner(position.min(self.length), BATCH_HEADER_BYTES).header()
+    }
+
     fn scanner(&self, position: u64, block_bytes: usize) -> BatchScanner<'_> {
         BatchScanner::new(&*self.file, self.path, position, self.length, block_bytes)
     }
 
     fn header_after(&self, position: u64, header: &BatchHeader) -> Result<Scanned<BatchHeader>, StorageError> {
-        self.scanner(position + header.size_in_bytes() as u64, BATCH_HEADER_BYTES).header()
+        self.header_at(position + header.size_in_bytes() as u64)
     }
 
     fn has_plausible_length(&self, position: u64, header: &BatchHeader) -> Result<bool, StorageError> {
@@ -119,4 +166,19 @@ impl<'a> SegmentBytes<'a> {
         let batch = RecordBatch::parse(scanner.batch(header)?).ok();
         Ok(batch.filter(RecordBatch::crc_is_valid).map(RecordBatch::into_bytes))
     }
+}
+
+/// The header at the start of `bytes`, if its CRC matches once the length and the magic byte are corrected.
+fn corrected_header(bytes: &[u8]) -> Option<BatchHeader> {
+    let mut header = *bytes.first_chunk::<BATCH_HEADER_BYTES>()?;
+    let stored = u32::from_be_bytes(header[LENGTH_FIELD].try_into().ok()?);
+    let length_field = |size: usize| (size - BATCH_PREFIX_BYTES) as u32;
+    let sizes = (BATCH_HEADER_BYTES..=bytes.len()).filter(|&size| {
+        let may_precede_batch = bytes.get(size + MAGIC_POSITION).is_none_or(|magic| magic.cast_signed() == MAGIC_V2);
+        may_precede_batch || (length_field(size) ^ stored).count_ones() <= 1
+    });
+    let size = CRC_POSITION + find_checksummed_length(&bytes[CRC_POSITION..], sizes.map(|size| size - CRC_POSITION))?;
+    header[LENGTH_FIELD].copy_from_slice(&length_field(size).to_be_bytes());
+    header[MAGIC_POSITION] = MAGIC_V2.cast_unsigned();
+    BatchHeader::parse(&header).ok()
 }

@@ -310,6 +310,61 @@ fn a_torn_write_is_truncated_without_a_finding() {
     }
 }
 
+fn batch_with_value(offset: Offset, value: &[u8]) -> Vec<u8> {
+    BatchBuilder::new(Compression::None).append(NOW.0, None, Some(value), &[]).build(offset, LeaderEpoch(1)).to_vec()
+}
+
+fn two_batches(offset: Offset) -> Vec<u8> {
+    [stored_batch(1, offset, 1), stored_batch(1, offset + 1, 1)].concat()
+}
+
+fn with_tail(tail: &[u8]) -> Rig {
+    let rig = filled();
+    rig.file(&name(36)).write_all_at(tail, rig.content(&name(36)).len() as u64).expect("written");
+    rig
+}
+
+#[test]
+fn a_crash_tail_adds_no_records_and_hides_no_intact_batch() {
+    let outer = batch_with_value(END, &two_batches(END + 1));
+    let torn = &outer[..outer.len() - 1];
+    let stale = [vec![7; 300], two_batches(5000)].concat();
+    let garbage = [&outer[..70], &[7; 500]].concat();
+    for (tail, is_kept) in [(torn, false), (&[0; 2000], false), (&stale, true), (&garbage, true)] {
+        for is_flipped in [false, true] {
+            let mut rig = with_tail(tail);
+            flip(&rig, 36, filled().content(&name(36)).len() / 2 + 70, is_flipped.into());
+            open_for_repair(&mut rig, PreviousShutdown::Unclean, 3).unwrap();
+            assert_eq!((rig.log.log_end_offset(), rig.log.corrupt_segments().count()), (END, is_flipped.into()));
+            assert_eq!(rig.fs.exists(Path::new(QUARANTINE)).unwrap(), is_kept);
+            if is_flipped {
+                assert_eq!(scanned(&mut rig.log, 36).missing(), Vec::from_iter(Some(42..45)));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_repair_adopts_no_batches_from_a_value() {
+    let tail = [batch_with_value(END, &two_batches(END)), two_batches(END + 1)].concat();
+    for position in (8..12).chain(16..61) {
+        let mut tail = tail.clone();
+        tail[position] ^= 0x14;
+        let mut rig = with_tail(&tail);
+        open_for_repair(&mut rig, PreviousShutdown::Unclean, END + 3).unwrap();
+        assert_eq!(scanned(&mut rig.log, 36).missing(), Vec::from_iter(Some(END..END + 1)), "{position}");
+    }
+}
+
+#[test]
+fn a_flipped_bit_in_the_last_batch_is_found_at_any_file_length() {
+    for length in 100..612 {
+        let mut tail = batch_with_value(END, &vec![7; length]);
+        tail[80] ^= 1;
+        assert!(open_for_repair(&mut with_tail(&tail), PreviousShutdown::Unclean, 3).is_err(), "{length}");
+    }
+}
+
 #[test]
 fn recovery_keeps_the_valid_batches_that_it_truncates() {
     let (source, mut rig) = (filled(), filled());
