@@ -208,7 +208,9 @@ impl Finding {
                 format!("no copy of offsets {} is intact; {}", list_ranges(&self.missing), remedy(offsets))
             }
             (Some(Obstacle::NoManifest), Some(offsets)) => {
-                format!("{}; put that manifest back if you have a copy; {}", self.cause, remedy(offsets))
+                let advice = "put that manifest back if you have a copy; its pieces may be intact, and are \
+                              deleted seven days after a skip";
+                format!("{}; {advice}; {}", self.cause, remedy(offsets))
             }
             (Some(Obstacle::Waiting(reason)), _) => format!("{}; the repair is delayed: {reason}", self.cause),
             _ => format!("{}; it is being repaired", self.cause),

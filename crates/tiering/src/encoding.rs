@@ -3,11 +3,21 @@
 
 use bytes::Bytes;
 use prost::Message;
-use raftsman_records::crc32c;
+use raftsman_records::{crc32c, find_flipped_bit};
 
 pub(crate) fn encode(format: [u8; 4], message: &impl Message) -> Bytes {
     let body = message.encode_to_vec();
     [&format[..], &crc32c(&body).to_be_bytes(), &body].concat().into()
+}
+
+/// Undoes one flipped bit. The last byte of the format is left alone, because it may name a later version.
+pub(crate) fn correct(format: [u8; 4], bytes: &[u8]) -> Option<Bytes> {
+    let mut corrected = [&format[..3], bytes.get(3..)?].concat();
+    let checked = corrected.get_mut(format.len()..)?;
+    if let Some((position, mask)) = find_flipped_bit(checked) {
+        checked[position] ^= mask;
+    }
+    Some(corrected.into())
 }
 
 pub(crate) fn decode<M: Message + Default>(format: [u8; 4], bytes: &[u8]) -> Result<M, String> {

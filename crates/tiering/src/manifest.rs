@@ -161,6 +161,12 @@ impl Manifest {
         if is_valid { Ok(manifest) } else { Err("it lists impossible names or offsets".to_owned()) }
     }
 
+    /// The original of an encoded manifest with one flipped bit.
+    pub(crate) fn correct(bytes: &[u8]) -> Option<Bytes> {
+        encoding::correct(FORMAT, bytes)
+            .filter(|corrected| corrected[..] != *bytes && Manifest::decode(corrected).is_ok())
+    }
+
     pub(crate) fn bytes(&self) -> u64 {
         self.pieces.iter().fold(0, |sum, piece| sum.saturating_add(piece.bytes))
     }

@@ -12,7 +12,7 @@ use raftsman_records::{
 };
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
-use crate::manifest::{EpochStart, Piece, manifest_object};
+use crate::manifest::{EpochStart, Manifest, Piece, manifest_object};
 use crate::object::{damaged, load_index, load_manifest, load_page};
 use crate::stored_log::check_piece;
 use crate::{Aborted, Bucket, BucketError, Folder};
@@ -33,6 +33,8 @@ pub struct ObjectRepair {
     pub(crate) entry: Piece,
     /// `None` if the index is lost.
     pub(crate) aborted: Option<Vec<Aborted>>,
+    /// The original of a page or manifest, if its checksum restores it.
+    pub(crate) corrected: Option<Bytes>,
     epochs: Vec<EpochStart>,
     log_start: Offset,
     batches: BTreeMap<Offset, RecordBatch>,
@@ -40,7 +42,7 @@ pub struct ObjectRepair {
 }
 
 /// Separates an outage, which is the outer error, from a corrupt or missing object.
-fn unless_outage<T>(result: Result<T, BucketError>) -> Result<Result<T, BucketError>, BucketError> {
+pub(crate) fn unless_outage<T>(result: Result<T, BucketError>) -> Result<Result<T, BucketError>, BucketError> {
     match result {
         Err(error) if !error.is_corruption() => Err(error),
         result => Ok(result),
@@ -62,13 +64,13 @@ pub async fn examine(
     let Some(name) = log.manifest.as_deref().filter(|_| offset < log.end) else { return Ok(Examined::Intact(None)) };
     let manifest = match unless_outage(load_manifest(bucket, folder.key(&manifest_object(name))).await)? {
         Ok(manifest) => manifest,
-        Err(cause) => return Ok(Examined::Corrupt(ObjectRepair::of_manifest(cause, name, log, local_start))),
+        Err(cause) => return ObjectRepair::of_manifest(cause, name, log, local_start).correct(bucket, folder).await,
     };
     let mut entry = manifest.pieces_from(offset).first().cloned();
     if let Some(page) = entry.take_if(|entry| entry.is_page) {
         match unless_outage(load_page(bucket, folder.key(&page.page_object())).await)? {
             Ok(page) => entry = page.pieces_from(offset).first().cloned(),
-            Err(cause) => return Ok(Examined::Corrupt(ObjectRepair::new(cause, page, manifest.epochs, log))),
+            Err(cause) => return ObjectRepair::new(cause, page, manifest.epochs, log).correct(bucket, folder).await,
         }
     }
     let Some(piece) = entry else { return Ok(Examined::Intact(None)) };
@@ -86,11 +88,32 @@ pub async fn examine(
     Ok(Examined::Corrupt(repair))
 }
 
+/// The size of the first batch, if the next batch or the end of the piece confirms it.
+fn confirmed_size(bytes: &[u8]) -> Option<usize> {
+    let header = BatchHeader::parse(bytes).ok()?;
+    let rest = bytes.get(header.size_in_bytes()..)?;
+    (rest.is_empty() || BatchHeader::parse(rest).is_ok_and(|next| next.base_offset == header.next_offset()))
+        .then_some(header.size_in_bytes())
+}
+
+pub(crate) fn is_abort_marker(batch: &RecordBatch) -> bool {
+    matches!(batch.control_record(), Ok(Some(marker)) if marker.control_type == ControlRecordType::Abort)
+}
+
 impl ObjectRepair {
     fn new(cause: BucketError, entry: Piece, epochs: Vec<EpochStart>, log: &RemoteLog) -> Box<ObjectRepair> {
         let gaps = Vec::from_iter(Some(entry.start..entry.end));
         let batches = BTreeMap::new();
-        Box::new(ObjectRepair { cause, entry, aborted: None, epochs, log_start: log.start, batches, gaps })
+        Box::new(ObjectRepair {
+            cause,
+            entry,
+            aborted: None,
+            corrected: None,
+            epochs,
+            log_start: log.start,
+            batches,
+            gaps,
+        })
     }
 
     /// The leader's local records are not missing, because the copier uploads them again.
@@ -99,6 +122,15 @@ impl ObjectRepair {
         let epoch = if end == log.end { log.last_epoch.0 } else { 0 };
         let entry = Piece { name: name.into(), end, newest_ms: log.max_timestamp, is_page: true, ..Piece::default() };
         ObjectRepair::new(cause, entry, vec![EpochStart { epoch, start: 0 }], log)
+    }
+
+    async fn correct(mut self: Box<Self>, bucket: &dyn Bucket, folder: &Folder) -> Result<Examined, BucketError> {
+        let bytes = unless_outage(bucket.get(&folder.key(&self.entry.page_object()), None).await)?;
+        self.corrected = bytes.ok().and_then(|bytes| Manifest::correct(&bytes));
+        if self.corrected.is_some() {
+            self.gaps.clear();
+        }
+        Ok(Examined::Corrupt(self))
     }
 
     /// The offsets of the corrupt object.
@@ -165,7 +197,8 @@ impl ObjectRepair {
         let mut expected = self.entry.start;
         while position < bytes.len() {
             let Some(batch) = self.batch_at(bytes, position, expected) else {
-                position += 1;
+                // A search could mistake a record's value for a batch.
+                position += confirmed_size(&bytes[position..]).unwrap_or(1);
                 continue;
             };
             // The offsets between adjacent batches were unused.
@@ -191,8 +224,8 @@ impl ObjectRepair {
         is_in_order.then_some(batch)
     }
 
-    /// The transactions that the batches abort, and whether any transaction continues after them.
-    pub(crate) fn replay_transactions(&self) -> (Vec<Aborted>, bool) {
+    /// The transactions that the batches abort, and the first offsets of the open ones by producer.
+    pub(crate) fn replay_transactions(&self) -> (Vec<Aborted>, BTreeMap<i64, Offset>) {
         let (mut aborted, mut open) = (Vec::new(), BTreeMap::new());
         for (&offset, batch) in self.batches.iter().filter(|(_, batch)| batch.header().is_transactional()) {
             let producer_id = batch.header().producer_id.0;
@@ -201,11 +234,11 @@ impl ObjectRepair {
                 continue;
             }
             let first_offset = open.remove(&producer_id).unwrap_or(offset);
-            if matches!(batch.control_record(), Ok(Some(marker)) if marker.control_type == ControlRecordType::Abort) {
+            if is_abort_marker(batch) {
                 aborted.push(Aborted { producer_id, first_offset, last_offset: offset });
             }
         }
-        (aborted, !open.is_empty())
+        (aborted, open)
     }
 
     /// The batches of the replacement, which ends at the same offset. Lost abort markers are written

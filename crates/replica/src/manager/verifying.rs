@@ -119,6 +119,7 @@ impl ReplicaManager {
             let finding = findings.iter().filter(|finding| finding.at == step.at).max_by_key(|it| it.is_unrecoverable);
             let replica = self.partition(step.at).and_then(|replica| Some((replica.extent()?, replica)));
             verified.extent = replica.as_ref().map(|(extent, _)| *extent).unwrap_or_default();
+            verified.extent.size_bytes += replica.as_ref().map_or(0, |(_, replica)| replica.examined_bytes());
             verified.problem = match (finding, replica) {
                 (Some(finding), _) if finding.is_unrecoverable => {
                     Some(VerifyProblem::Unrecoverable(finding.message.clone()))
@@ -164,6 +165,7 @@ impl From<ScrubError> for VerifyProblem {
 fn verify_piece(
     replica: &Arc<Partition>,
     offset: Offset,
+    read_bytes: &mut u64,
     pace: &mut dyn FnMut(u64) -> bool,
 ) -> Result<Offset, ScrubError> {
     let runtime = tokio::runtime::Handle::try_current().map_err(|_| ScrubError::Stopped)?;
@@ -172,7 +174,10 @@ fn verify_piece(
     let task = runtime.spawn(async move { replica.examine_object(offset).await });
     match runtime.block_on(task).map_err(|_| ScrubError::Stopped)? {
         Ok(Examined::Intact(None)) => Ok(Offset::MAX),
-        Ok(Examined::Intact(Some(piece))) => pace(piece.bytes).then_some(piece.end).ok_or(ScrubError::Stopped),
+        Ok(Examined::Intact(Some(piece))) => {
+            *read_bytes += piece.bytes;
+            pace(piece.bytes).then_some(piece.end).ok_or(ScrubError::Stopped)
+        }
         Ok(Examined::Corrupt(repair)) => Err(ScrubError::Corrupt { cause: repair.cause.to_string(), next: None }),
         Err(outage) => Err(ScrubError::Retry(outage.to_string())),
     }
@@ -187,8 +192,10 @@ impl Verified {
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<(), ScrubError> {
         loop {
-            while self.extent.is_tiered && self.next_offset < self.extent.log_start_offset {
-                self.next_offset = verify_piece(replica, self.next_offset, pace)?.min(self.extent.log_start_offset);
+            // The local log start may advance faster than a throttled verification.
+            while self.extent.is_tiered && self.next_offset < self.extent.log_start_offset.min(step.compared.end) {
+                self.next_offset = verify_piece(replica, self.next_offset, &mut self.read_bytes, pace)?
+                    .min(self.extent.log_start_offset);
                 if Instant::now() >= deadline {
                     return Ok(());
                 }
@@ -201,8 +208,8 @@ impl Verified {
             })?;
             // The segment can still repair its copy in tiered storage.
             let mut tiered_offset = self.next_offset;
-            while self.extent.is_tiered && tiered_offset < segment.offsets.end {
-                tiered_offset = verify_piece(replica, tiered_offset, pace)?;
+            while self.extent.is_tiered && tiered_offset < segment.offsets.end.min(step.compared.end) {
+                tiered_offset = verify_piece(replica, tiered_offset, &mut next.read_bytes, pace)?;
             }
             if expected < segment.offsets.end {
                 next.rewritten_offset = segment.offsets.end;

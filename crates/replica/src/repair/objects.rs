@@ -117,7 +117,12 @@ impl ReplicaManager {
         if !repair.missing().iter().all(is_given_up) {
             return Err(if repair.is_piece() { Obstacle::NoIntactCopy } else { Obstacle::NoManifest });
         }
-        partition.replace_object(repair).await.map_err(|error| Obstacle::Waiting(error.to_string()))
+        let replaced = partition.replace_object(repair).await;
+        if replaced.is_err() {
+            // Rebuilding an index can depend on the next piece, which this reports if it is corrupt.
+            drop(partition.examine_object(repair.offsets().end).await);
+        }
+        replaced.map_err(|error| Obstacle::Waiting(error.to_string()))
     }
 
     /// Asks one broker, which may be this one, for the missing offsets.

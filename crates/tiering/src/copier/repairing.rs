@@ -2,14 +2,19 @@
 //! so every later leader and every release reads it.
 
 use raftsman_metadata::{RemoteLog, RemoteLogUse};
-use raftsman_types::Offset;
+use raftsman_records::{RecordBatch, split_batches};
+use raftsman_types::{Offset, WallTime};
 
 use super::{Copier, CopyError, Leader, Round};
-use crate::manifest::{Manifest, Retired};
+use crate::manifest::{Manifest, Piece, Retired, lacks_writer_id, offset_in};
 use crate::object::{damaged, load_index, load_page};
 use crate::piece::{Description, describe};
+use crate::repair::{is_abort_marker, unless_outage};
 use crate::stored_log::check_piece;
 use crate::{Aborted, ObjectRepair};
+
+/// How long the pieces of a skipped manifest or page are kept, because they may be intact.
+const SKIPPED_RETENTION_MS: i64 = 7 * 24 * 3_600_000;
 
 impl Copier {
     /// The first offsets of the objects that the manifest marks as corrupt, as of the last round.
@@ -42,6 +47,9 @@ impl Copier {
     /// [`CopyError`]. `Superseded` if the object is no longer in use.
     pub async fn replace_corrupt(&mut self, leader: &impl Leader, repair: &ObjectRepair) -> Result<(), CopyError> {
         let mut round = self.repair_round(leader).await?;
+        if let Some(corrected) = &repair.corrected {
+            return Ok(leader.bucket().put(&round.key(&repair.entry.page_object()), vec![corrected.clone()]).await?);
+        }
         match round.log.manifest.as_deref() == Some(&repair.entry.name) {
             true => round.replace_manifest(repair).await,
             false => round.replace_entry(repair).await,
@@ -71,6 +79,7 @@ impl<L: Leader> Round<'_, L> {
         }
         let mut manifest = self.retire_everything().await?;
         if self.log.start < end {
+            manifest.retired.iter_mut().for_each(|retired| retired.at_ms += SKIPPED_RETENTION_MS);
             let described = self.put_replacement(repair, Vec::new()).await?;
             manifest.push(described.piece, described.epochs);
         }
@@ -82,6 +91,12 @@ impl<L: Leader> Round<'_, L> {
         let mut manifest = self.take_manifest().await?;
         if repair.is_piece() {
             self.unfold_at(&mut manifest, old.start).await?;
+        } else {
+            let at = WallTime(self.retirement_time().0 + SKIPPED_RETENTION_MS);
+            let mut objects = self.list_objects().await?;
+            objects.retain(|object| !object.ends_with(".manifest") && !lacks_writer_id(object));
+            objects.retain(|object| offset_in(object).is_some_and(|offset| repair.offsets().contains(&offset)));
+            manifest.retired.extend(objects.into_iter().map(|object| Retired::new(object, false, at)));
         }
         let position = manifest.pieces.iter().position(|entry| entry == old).ok_or(CopyError::Superseded)?;
         let aborted = match &repair.aborted {
@@ -105,20 +120,49 @@ impl<L: Leader> Round<'_, L> {
         Ok(())
     }
 
-    /// The next piece, or else the local log, knows the outcome of a transaction that continues there.
+    /// Follows the open transactions to their markers. Later indexes are only a fallback: they may be
+    /// corrupt too, or rebuilt without the first offsets of transactions that began earlier.
     async fn rebuild_aborted(&self, manifest: &mut Manifest, repair: &ObjectRepair) -> Result<Vec<Aborted>, CopyError> {
-        let (mut aborted, has_open) = repair.replay_transactions();
-        if !has_open {
-            return Ok(aborted);
-        }
-        let end = repair.entry.end;
-        self.unfold_at(manifest, end).await?;
-        aborted.extend(match manifest.pieces_from(end).first() {
-            Some(next) => load_index(self.leader.bucket(), self.key(&next.index_object())).await?.aborted,
-            None if end < self.local.last_stable_offset => self.leader.read(end, end + 1).await?.aborted,
-            None => return Err(CopyError::Local("a transaction is still open".to_owned())),
-        });
+        let (mut aborted, mut open) = repair.replay_transactions();
+        let mut end = repair.entry.end;
+        let later = loop {
+            if open.is_empty() {
+                return Ok(aborted);
+            }
+            self.unfold_at(manifest, end).await?;
+            let next = match manifest.pieces_from(end).first() {
+                Some(next) => next,
+                None if end < self.local.last_stable_offset => break self.leader.read(end, end + 1).await?.aborted,
+                None => return Err(CopyError::Local("a transaction is still open".to_owned())),
+            };
+            let Some(markers) = self.read_markers(next).await? else {
+                break load_index(self.leader.bucket(), self.key(&next.index_object())).await?.aborted;
+            };
+            for marker in markers {
+                let producer_id = marker.header().producer_id.0;
+                if let Some(first_offset) = open.remove(&producer_id).filter(|_| is_abort_marker(&marker)) {
+                    aborted.push(Aborted { producer_id, first_offset, last_offset: marker.base_offset() });
+                }
+            }
+            end = next.end;
+        };
+        aborted.extend(later);
         Ok(aborted)
+    }
+
+    /// The transaction markers of a piece. `None` if any of its records are corrupt or were skipped.
+    async fn read_markers(&self, piece: &Piece) -> Result<Option<Vec<RecordBatch>>, CopyError> {
+        let bytes = unless_outage(self.leader.bucket().get(&self.key(&piece.log_object()), None).await)?;
+        let batches = split_batches(bytes.unwrap_or_default(), false).map_while(Result::ok);
+        let (mut markers, mut end) = (Vec::new(), piece.start);
+        for batch in batches {
+            if !batch.crc_is_valid() || !(batch.base_offset()..=batch.last_offset()).contains(&end) {
+                return Ok(None);
+            }
+            end = batch.base_offset().saturating_add(batch.header().record_count.into());
+            markers.extend(batch.is_control().then_some(batch));
+        }
+        Ok((end == piece.end).then_some(markers))
     }
 
     /// Uploads the new piece, and reads it back.

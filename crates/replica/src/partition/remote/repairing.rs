@@ -50,6 +50,12 @@ impl Partition {
         Ok(examined)
     }
 
+    /// The size of the pieces that [`examine_object`](Self::examine_object) reads.
+    pub fn examined_bytes(&self) -> u64 {
+        let state = self.state.lock();
+        state.copying_epoch().and(state.tiered()).map_or(0, |log| log.bytes)
+    }
+
     /// The first batches that tiered storage or the backup has of these offsets.
     ///
     /// # Errors

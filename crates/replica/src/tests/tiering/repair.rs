@@ -102,11 +102,38 @@ fn a_corrupt_index_is_rebuilt_with_its_aborted_transactions() {
 }
 
 #[test]
-fn the_records_of_a_corrupt_manifest_are_skipped_and_uploads_continue() {
+fn adjacent_indexes_are_rebuilt_with_a_transaction_across_them() {
+    let tiering = Tiering::start(1, &TIERED[..2]);
+    tiering.set(&[("internal.segment.bytes", "100")]);
+    tiering.write_in_transaction(7, 0, 1);
+    tiering.write(&[2]);
+    tiering.end_transaction(7, false);
+    tiering.set(&TIERED);
+    tiering.await_off_disks();
+    let indexes = tiering.bucket.memory.objects().into_keys().filter(|key| key.ends_with(".meta"));
+    indexes.for_each(|key| tiering.flip_last_bit(&key));
+    await_condition("the indexes are rebuilt", || (0..3).all(|offset| tiering.fetch(read_at(offset)).is_ok()));
+    assert_eq!(tiering.read(0), [2]);
+}
+
+#[test]
+fn a_flipped_bit_in_a_manifest_is_corrected() {
     let tiering = Tiering::start(1, &TIERED);
     tiering.write_to_bucket(&[1, 2]);
     tiering.await_no_garbage();
     tiering.flip_last_bit(".manifest");
+    tiering.write(&[3]);
+    tiering.await_repair();
+    tiering.await_off_disks();
+    assert_eq!(tiering.read(0), [1, 2, 3]);
+}
+
+#[test]
+fn the_records_of_a_corrupt_manifest_are_skipped_and_uploads_continue() {
+    let tiering = Tiering::start(1, &TIERED);
+    tiering.write_to_bucket(&[1, 2]);
+    tiering.await_no_garbage();
+    tiering.block_on(1, tiering.bucket.put(&tiering.first_key(".manifest"), vec![vec![7; 50].into()])).unwrap();
     tiering.write(&[3]);
     tiering.await_unrecoverable(0..2);
     tiering.assert_skips(0..2);
