@@ -1,7 +1,5 @@
 //! Reports groups that have advanced in the source after their topic became writable, or that would skip
 //! records of a failed-over topic. The link never changes the offsets of a writable topic.
-//!
-//! The link's `moved_offsets` also store the late commits, which have a negated `source_offset`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +40,12 @@ pub(crate) fn promoted_offsets(round: &Round<'_>, status: &DescribedLink, groups
     if features::check_link_exclusions(image).is_err() {
         return Vec::new();
     }
-    let moved = round.link.moved_offsets.iter().map(|it| (&*it.group_id, it.topic_id, it.partition, it.source_offset));
+    let moved = round
+        .link
+        .moved_offsets
+        .iter()
+        .filter(|it| !it.is_late)
+        .map(|it| (&*it.group_id, it.topic_id, it.partition, it.source_offset));
     let moved = BTreeSet::from_iter(moved);
     let promoted = |group: &SourceGroup, it: &SourceOffset| {
         let id = reports_of(status, &it.topic).and(image.topic_ids.get(&*it.topic))?;
@@ -136,19 +139,19 @@ impl LateCommits {
 }
 
 fn encode(((group_id, topic_id, partition), offset): ((Str, Uuid, i32), Offset)) -> MovedGroupOffset {
-    MovedGroupOffset { group_id, topic_id, partition, source_offset: -offset }
+    MovedGroupOffset { group_id, topic_id, partition, source_offset: offset, is_late: true }
 }
 
 /// The late commits in the metadata that are still in scope.
 fn stored(round: &Round<'_>, selection: &Selection) -> GroupOffsets {
     let late = round.link.moved_offsets.iter().filter(|it| {
-        it.source_offset < 0
+        it.is_late
             && selection.has_group(&it.group_id)
             && !selection.excludes_group(&it.group_id)
             && round.image.mirrors.get(&it.topic_id).is_some_and(|mirror| mirror.state.is_writable())
             && round.image.topic(it.topic_id).is_some_and(|topic| !selection.excludes_topic(&topic.name))
     });
-    late.map(|it| ((Str::copy_from(&it.group_id), it.topic_id.0, it.partition), -it.source_offset)).collect()
+    late.map(|it| ((Str::copy_from(&it.group_id), it.topic_id.0, it.partition), it.source_offset)).collect()
 }
 
 /// The notes for the late commits that the link has found earlier, which need no source.

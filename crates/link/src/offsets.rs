@@ -113,6 +113,7 @@ fn stored_moves(link: &Link) -> impl Iterator<Item = MovedGroupOffset> {
         topic_id: it.topic_id.0,
         partition: it.partition,
         source_offset: it.source_offset,
+        is_late: it.is_late,
     })
 }
 
@@ -120,7 +121,7 @@ impl OffsetCopier {
     /// Starts with the groups that earlier link coordinators have seen move.
     pub fn restore(link: &Link) -> OffsetCopier {
         let mut copier = OffsetCopier::default();
-        for moved in stored_moves(link).filter(|it| it.source_offset >= 0) {
+        for moved in stored_moves(link).filter(|it| !it.is_late) {
             let key = (moved.topic_id, moved.partition);
             let group = copier.groups.entry(moved.group_id).or_default();
             group.source.insert(key, moved.source_offset);
@@ -138,7 +139,13 @@ impl OffsetCopier {
             }
             for (&(topic_id, partition), &source_offset) in &group.source {
                 if group.standings.get(&(topic_id, partition)) == Some(&Standing::Moved) {
-                    moved.push(MovedGroupOffset { group_id: id.clone(), topic_id, partition, source_offset });
+                    moved.push(MovedGroupOffset {
+                        group_id: id.clone(),
+                        topic_id,
+                        partition,
+                        source_offset,
+                        is_late: false,
+                    });
                 }
             }
         }
@@ -402,13 +409,15 @@ mod tests {
 
     #[test]
     fn a_late_commit_is_no_move_and_a_stale_standing_hides_none() {
-        let offset = |id: &str, source_offset| MovedOffset {
+        let offset = |id: &str, is_late| MovedOffset {
             group_id: id.into(),
             topic_id: TopicId::ZERO,
             partition: 0,
-            source_offset,
+            source_offset: 5,
+            is_late,
         };
-        let link = Link { moved_offsets: vec![offset("late", -5), offset("moved", 0)], ..link(LinkState::Following) };
+        let link =
+            Link { moved_offsets: vec![offset("late", true), offset("moved", false)], ..link(LinkState::Following) };
         let mut copier = OffsetCopier::restore(&link);
         assert_eq!(copier.groups.len(), 1);
         copier.groups.values_mut().next().unwrap().standings.insert((Uuid([1; 16]), 0), Standing::Ahead);

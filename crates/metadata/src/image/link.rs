@@ -27,7 +27,7 @@ pub struct Link {
     pub moved_offsets: Vec<MovedOffset>,
 }
 
-/// A partition in which a group is further here than in the source, because its application has moved here.
+/// A partition in which a group's offset differs from the source's after a promotion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MovedOffset {
     pub group_id: String,
@@ -35,6 +35,8 @@ pub struct MovedOffset {
     pub partition: i32,
     /// Where the group stopped in the source.
     pub source_offset: Offset,
+    /// Whether the source has a later commit. Otherwise the application has moved here, and is ahead.
+    pub is_late: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

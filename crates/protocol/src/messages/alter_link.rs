@@ -204,7 +204,7 @@ impl LinkSync {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 0 => value.grown_topics = r.array(true, 10, |r| GrownTopic::decode(r, version))?,
-                1 => value.moved_offsets = r.nullable_array(true, 30, |r| MovedGroupOffset::decode(r, version))?,
+                1 => value.moved_offsets = r.nullable_array(true, 31, |r| MovedGroupOffset::decode(r, version))?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -636,12 +636,19 @@ pub struct MovedGroupOffset {
     pub partition: i32,
     /// Version 0.
     pub source_offset: i64,
+    /// Version 0.
+    pub is_late: bool,
 }
 
 impl MovedGroupOffset {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value =
-            Self { group_id: r.string(true)?, topic_id: r.uuid()?, partition: r.i32()?, source_offset: r.i64()? };
+        let value = Self {
+            group_id: r.string(true)?,
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            source_offset: r.i64()?,
+            is_late: r.bool()?,
+        };
         r.skip_tagged_fields()?;
         Ok(value)
     }
@@ -651,6 +658,7 @@ impl MovedGroupOffset {
         w.uuid(self.topic_id);
         w.i32(self.partition);
         w.i64(self.source_offset);
+        w.bool(self.is_late);
         w.uvarint(0);
         Ok(())
     }

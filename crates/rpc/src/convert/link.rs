@@ -75,8 +75,10 @@ pub(super) fn link_from_pb(record: &pb::SetLink) -> Result<MetadataRecord, Conve
     Ok(MetadataRecord::SetLink { name, link: Some(Arc::new(link)) })
 }
 
-fn moved_offset_to_pb(MovedOffset { group_id, topic_id, partition, source_offset }: MovedOffset) -> pb::MovedOffset {
-    pb::MovedOffset { group_id, topic_id: id_bytes(topic_id.0), partition, source_offset }
+fn moved_offset_to_pb(
+    MovedOffset { group_id, topic_id, partition, source_offset, is_late }: MovedOffset,
+) -> pb::MovedOffset {
+    pb::MovedOffset { group_id, topic_id: id_bytes(topic_id.0), partition, source_offset, is_late }
 }
 
 fn moved_offset_from_pb(moved: pb::MovedOffset) -> Result<MovedOffset, ConvertError> {
@@ -86,6 +88,7 @@ fn moved_offset_from_pb(moved: pb::MovedOffset) -> Result<MovedOffset, ConvertEr
         topic_id,
         partition: moved.partition,
         source_offset: moved.source_offset,
+        is_late: moved.is_late,
     })
 }
 

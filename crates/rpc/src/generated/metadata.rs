@@ -570,6 +570,8 @@ pub struct MovedOffset {
     pub partition: i32,
     #[prost(int64, tag = "4")]
     pub source_offset: i64,
+    #[prost(bool, tag = "5")]
+    pub is_late: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GrownTopic {

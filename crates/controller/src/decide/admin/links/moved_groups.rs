@@ -14,6 +14,7 @@ impl LinkChange<'_> {
             topic_id: TopicId(it.topic_id),
             partition: it.partition,
             source_offset: it.source_offset,
+            is_late: it.is_late,
         }));
         if features::has_link_accounts(self.draft.image()) && moved != self.link.moved_offsets {
             self.link.moved_offsets = moved;
