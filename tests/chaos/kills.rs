@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, target, wait_until_some};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, target, wait_until_some};
 use tokio::runtime::Runtime;
 
 use crate::chaos::campaign::{number, words_of};
@@ -20,7 +20,7 @@ const PARTITIONS: i32 = 6;
 /// After this number of kills the log is checked, and a new cluster with a new producer is started.
 const KILLS_PER_CLUSTER: u64 = 10;
 /// Waits that are longer than this are counted. On an idle machine there should be none.
-const LONGEST_WAIT: Duration = Duration::from_millis(500);
+const MAX_WAIT: Duration = Duration::from_millis(500);
 
 /// The results of one cluster.
 struct ClusterResult {
@@ -57,12 +57,12 @@ fn kills() {
     let mut waits: Vec<Duration> = found.iter().flatten().flat_map(|run| run.waits.clone()).collect();
     waits.sort();
     let acked: usize = found.iter().flatten().map(|run| run.outcome.acked).sum();
-    let doubled: usize = found.iter().flatten().map(|run| run.outcome.verdict.duplicated.len()).sum();
-    let late = waits.iter().filter(|wait| **wait > LONGEST_WAIT).count();
+    let duplicated: usize = found.iter().flatten().map(|run| run.outcome.verdict.duplicated.len()).sum();
+    let late = waits.iter().filter(|wait| **wait > MAX_WAIT).count();
     let load = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
     println!(
-        "{} kills, {acked} records acked, {doubled} of them doubled; the longest wait for each kill: p50 {:.0?}, longest {:.0?}, \
-         {late} over {LONGEST_WAIT:?}; load {}",
+        "{} kills, {acked} records acked, {duplicated} of them doubled; the longest wait for each kill: p50 {:.0?}, longest {:.0?}, \
+         {late} over {MAX_WAIT:?}; load {}",
         waits.len(),
         waits.get(waits.len() / 2).copied().unwrap_or_default(),
         waits.last().copied().unwrap_or_default(),
@@ -92,15 +92,15 @@ fn kill_leaders(number: u64, apart: Duration) -> Result<ClusterResult, String> {
     // The first records can wait half a second for the producer id. They must not count as waits
     // for a new leader.
     for _ in 0..2 {
-        workload.waits().wait_for_every_lane(PATIENCE)?;
+        workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
     }
     let mut waits = Vec::new();
     for _ in 0..KILLS_PER_CLUSTER {
         cluster.tools().wait_until_in_sync(TOPIC, 3);
-        let victim = wait_until_some("leaders", PATIENCE, || most_frequent_leader(&cluster));
+        let victim = wait_until_some("leaders", WAIT_TIMEOUT, || most_frequent_leader(&cluster));
         let killed = Instant::now();
         cluster.node(victim).kill();
-        workload.waits().wait_for_every_lane(PATIENCE)?;
+        workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
         cluster.node(victim).start();
         sleep(apart.saturating_sub(killed.elapsed()));
         waits.push(workload.waits().longest_since(killed));
@@ -123,11 +123,11 @@ fn most_frequent_leader(cluster: &ProcessCluster) -> Option<i32> {
 
 /// Keeps the nodes' output and logs, which show where a duplicated record is and in which batches.
 fn keep(cluster: &ProcessCluster, number: u64, evidence: &str) -> std::io::Result<PathBuf> {
-    let folder = target().join(format!("chaos/kills-{}-{number}", std::process::id()));
-    std::fs::create_dir_all(&folder)?;
-    std::fs::write(folder.join("report.txt"), evidence)?;
+    let directory = target().join(format!("chaos/kills-{}-{number}", std::process::id()));
+    std::fs::create_dir_all(&directory)?;
+    std::fs::write(directory.join("report.txt"), evidence)?;
     for node in &cluster.nodes {
-        Command::new("cp").arg("-r").arg(node.directory()).arg(folder.join(format!("node-{}", node.id))).status()?;
+        Command::new("cp").arg("-r").arg(node.directory()).arg(directory.join(format!("node-{}", node.id))).status()?;
     }
-    Ok(folder)
+    Ok(directory)
 }

@@ -19,7 +19,7 @@ use tokio::runtime::Handle;
 use crate::chaos::fault::{Cut, Fault, Target};
 use crate::chaos::workload::{Coordinated, GROUP, TOPIC};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// More connections than the number of files that a node may open.
 const CONNECTIONS: usize = 300;
 
@@ -130,7 +130,7 @@ impl Nemesis<'_> {
     fn restart_in_turn(&mut self) -> Result<String, String> {
         let ids: Vec<i32> = self.cluster.nodes.iter().map(|node| node.id).collect();
         for id in &ids {
-            self.cluster.node(*id).stop(PATIENCE);
+            self.cluster.node(*id).stop(WAIT_TIMEOUT);
             self.cluster.node(*id).start();
             self.wait_for_full_isr()?;
         }
@@ -142,7 +142,7 @@ impl Nemesis<'_> {
     /// # Errors
     /// One is not within a minute.
     pub fn wait_for_full_isr(&self) -> Result<(), String> {
-        try_wait_until("every replica to be in sync", PATIENCE, || {
+        try_wait_until("every replica to be in sync", WAIT_TIMEOUT, || {
             let described = self.runtime.block_on(self.client.describe_topics(Some(&[TOPIC])));
             let is_full = |metadata: raftsman_client::Metadata| {
                 let topic = metadata.topics.get(TOPIC)?;
@@ -204,18 +204,18 @@ impl Nemesis<'_> {
             }
             Target::Controller => {
                 let tools = self.cluster.tools();
-                try_wait_until_some("an active controller", PATIENCE, || tools.active_controller().ok())
+                try_wait_until_some("an active controller", WAIT_TIMEOUT, || tools.active_controller().ok())
             }
             Target::Coordinator => {
                 let what = self.coordinated.choose(self.random).copied().unwrap_or(Coordinated::Group(GROUP));
-                try_wait_until_some("a coordinator", PATIENCE, || self.coordinator(what))
+                try_wait_until_some("a coordinator", WAIT_TIMEOUT, || self.coordinator(what))
             }
             Target::All => Err("every node is not one node".to_owned()),
         }
     }
 
     fn leader(&self) -> Result<i32, String> {
-        try_wait_until_some("a leader of partition 0", PATIENCE, || {
+        try_wait_until_some("a leader of partition 0", WAIT_TIMEOUT, || {
             let metadata = self.runtime.block_on(self.client.describe_topics(Some(&[TOPIC])));
             metadata.ok()?.leader(TOPIC, 0)
         })

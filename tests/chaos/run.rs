@@ -10,10 +10,10 @@ use tokio::runtime::Runtime;
 
 use crate::chaos::fault::Fault;
 use crate::chaos::nemesis::Nemesis;
-use crate::chaos::workload::{TOPIC, Workload, WorkloadResult, catalog, impatient};
+use crate::chaos::workload::{TOPIC, Workload, WorkloadResult, catalog, short_timeout};
 
 /// A run fails if a client makes no progress for this long after the end of a fault.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A fault, a workload, and the seed of all random choices.
 #[derive(Debug, Clone, Copy)]
@@ -96,13 +96,15 @@ impl Run {
         cluster.tools().create_topic(TOPIC, catalog::partitions(self.workload) as usize, 3);
         // Some clients give up if the server that they ask does not know the topic yet.
         for server in clients.servers.split(',') {
-            let client = clients.at(server).client(impatient()).map_err(|error| error.to_string())?;
-            try_wait_until("every node to know the topic", PATIENCE, || runtime.block_on(client.topic(TOPIC)).is_ok())?;
+            let client = clients.at(server).client(short_timeout()).map_err(|error| error.to_string())?;
+            try_wait_until("every node to know the topic", WAIT_TIMEOUT, || {
+                runtime.block_on(client.topic(TOPIC)).is_ok()
+            })?;
         }
         let workload = catalog::start(self.workload, clients, runtime.handle(), self.seed)?;
         let mut random = StdRng::seed_from_u64(self.seed);
         let mut story = Vec::new();
-        let watcher = cluster.access().client(impatient()).map_err(|error| error.to_string())?;
+        let watcher = cluster.access().client(short_timeout()).map_err(|error| error.to_string())?;
         let mut nemesis = Nemesis {
             cluster,
             client: &watcher,
@@ -132,7 +134,7 @@ impl Run {
         story: &mut Vec<String>,
     ) -> Result<Vec<Duration>, String> {
         if !(self.fault.is_upgrade() && workload.needs_transactions()) {
-            workload.waits().wait_for_every_lane(PATIENCE)?;
+            workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
         }
         let mut waits = Vec::new();
         for _ in 0..self.strikes {
@@ -141,7 +143,7 @@ impl Run {
             let roles = nemesis.roles();
             workload.start_hazards();
             story.push(format!("{} ({roles})", nemesis.strike(self.fault)?));
-            workload.waits().wait_for_every_lane(PATIENCE)?;
+            workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
             waits.push(workload.waits().longest_since(struck));
             story.push(format!("waits by lane {:?}", workload.waits().by_lane_since(struck)));
             nemesis.wait_for_full_isr()?;
@@ -157,11 +159,11 @@ impl Run {
     }
 
     fn keep(&self, cluster: &ProcessCluster, text: &str) -> PathBuf {
-        let folder = target().join("chaos").join(format!("{}-{}-{}", self.fault.name(), self.workload, self.seed));
-        let kept = cluster.keep_logs(&folder).and_then(|()| std::fs::write(folder.join("report.txt"), text));
+        let directory = target().join("chaos").join(format!("{}-{}-{}", self.fault.name(), self.workload, self.seed));
+        let kept = cluster.keep_logs(&directory).and_then(|()| std::fs::write(directory.join("report.txt"), text));
         if let Err(error) = kept {
-            eprintln!("{}: {error}", folder.display());
+            eprintln!("{}: {error}", directory.display());
         }
-        folder
+        directory
     }
 }

@@ -15,9 +15,9 @@ use crate::chaos::aims::{Aim, Figures};
 use crate::chaos::campaign::number;
 use crate::chaos::fault::Target;
 use crate::chaos::nemesis::Nemesis;
-use crate::chaos::workload::{PARTITIONS, Rdkafka, TOPIC, Workload, impatient};
+use crate::chaos::workload::{PARTITIONS, Rdkafka, TOPIC, Workload, short_timeout};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 /// The pause between two faults. Preferred leaders lead again after it, and clients know them.
 const REST: Duration = Duration::from_secs(12);
 
@@ -35,10 +35,10 @@ impl TimedCluster {
         let runtime = Runtime::new().map_err(|error| error.to_string())?;
         let cluster = ProcessCluster::start(options);
         let bootstrap = cluster.bootstrap_servers();
-        let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
+        let client = Client::unconnected(&bootstrap, short_timeout()).map_err(|error| error.to_string())?;
         cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3);
         let workload = Box::new(Rdkafka::start(&cluster.access(), runtime.handle(), PARTITIONS, settings)?);
-        workload.waits().wait_for_every_lane(PATIENCE)?;
+        workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
         Ok(TimedCluster { runtime, cluster, client, random: StdRng::seed_from_u64(1), workload })
     }
 
@@ -69,8 +69,8 @@ impl TimedCluster {
             .filter(|node| node.id != old)
             .map(|node| node.client_address.to_string())
             .collect();
-        let other = Client::unconnected(&others.join(","), impatient()).map_err(|error| error.to_string())?;
-        try_wait_until_some("another leader", PATIENCE, || {
+        let other = Client::unconnected(&others.join(","), short_timeout()).map_err(|error| error.to_string())?;
+        try_wait_until_some("another leader", WAIT_TIMEOUT, || {
             let metadata = self.runtime.block_on(other.describe_topics(Some(&[TOPIC]))).ok()?;
             metadata.leader(TOPIC, 0).filter(|leader| *leader != old)
         })?;
@@ -111,7 +111,7 @@ fn stopped_leader(rounds: u64, figures: &mut Figures) -> Result<(), String> {
         let stopped = Instant::now();
         timed.cluster.node(leader).signal(Signal::STOP);
         leaders.push(timed.time_to_new_leader(leader)?);
-        timed.workload.waits().wait_for_every_lane(PATIENCE)?;
+        timed.workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
         timed.cluster.node(leader).signal(Signal::CONT);
         clients.push(timed.workload.waits().longest_since(stopped));
         sleep(REST);
@@ -138,7 +138,7 @@ fn cut_off_leader(rounds: u64, figures: &mut Figures) -> Result<(), String> {
             network.drop_packets(peer, leader);
         }
         let new_leader = timed.time_to_new_leader(leader)?;
-        timed.workload.waits().wait_for_every_lane(PATIENCE)?;
+        timed.workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
         timed.cluster.network.as_ref().ok_or("no network")?.heal();
         leaders.push(new_leader);
         clients.push(timed.workload.waits().longest_since(cut));
@@ -167,7 +167,7 @@ fn killed_controller(rounds: u64, figures: &mut Figures) -> Result<(), String> {
             .filter(|node| node.id != controller)
             .map(|node| node.client_address.to_string())
             .collect();
-        let admin = Client::unconnected(&survivors.join(","), impatient()).map_err(|error| error.to_string())?;
+        let admin = Client::unconnected(&survivors.join(","), short_timeout()).map_err(|error| error.to_string())?;
         // Two replicas, because only two brokers are left.
         let topic = NewTopic {
             name: format!("next-{round}"),
@@ -179,7 +179,7 @@ fn killed_controller(rounds: u64, figures: &mut Figures) -> Result<(), String> {
         timed.cluster.node(controller).kill();
         timed.runtime.block_on(admin.create_topic(&topic, false)).map_err(|error| error.to_string())?;
         creations.push(killed.elapsed());
-        timed.workload.waits().wait_for_every_lane(PATIENCE)?;
+        timed.workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
         clients.push(timed.workload.waits().longest_since(killed));
         // Without such partitions there is nothing to measure.
         if !elsewhere.is_empty() {

@@ -9,7 +9,7 @@ use raftsman_records::{BatchBuilder, Compression, DownConverter, LegacyFormat, R
 use raftsman_testkit::{ClusterOptions, ProcessCluster, wait_until};
 use raftsman_types::LeaderEpoch;
 
-use crate::cluster::wire::{answer, connect, frame, hangs_up, serves_good_clients};
+use crate::cluster::wire::{connect, frame, hangs_up, read_response, serves_good_clients};
 
 const METADATA: i16 = 3;
 const API_VERSIONS: i16 = 18;
@@ -70,7 +70,7 @@ fn a_malformed_frame_closes_only_its_own_connection() {
         // The broker may close the connection before everything is sent.
         let _ = stream.write_all(&bytes);
         let _ = stream.shutdown(Shutdown::Write);
-        while answer(&mut stream).is_some() {}
+        while read_response(&mut stream).is_some() {}
     }
     node.assert_unharmed();
 
@@ -106,7 +106,7 @@ fn memory_is_not_allocated_for_declared_lengths() {
 }
 
 #[test]
-fn unknown_apis_and_versions_get_kafkas_answers() {
+fn unknown_apis_and_versions_get_kafkas_responses() {
     let mut node = OneNode::start();
     for (key, version) in [(999, 0), (-1, 0), (METADATA, 99), (METADATA, -1), (PRODUCE, 2), (4, 0)] {
         let mut stream = connect(node.address);
@@ -118,7 +118,7 @@ fn unknown_apis_and_versions_get_kafkas_answers() {
     let mut stream = connect(node.address);
     // The header of flexible versions ends with the number of tagged fields.
     stream.write_all(&frame(API_VERSIONS, 99, 5, &[0])).expect("a small frame goes out");
-    let body = answer(&mut stream).expect("ApiVersions always answers");
+    let body = read_response(&mut stream).expect("ApiVersions always answers");
     assert_eq!(body[..6], [0, 0, 0, 5, 0, 35], "correlation id, then UNSUPPORTED_VERSION");
     node.assert_unharmed();
 }
@@ -142,7 +142,7 @@ fn a_request_does_not_take_many_times_its_size_in_memory() {
     let body = [&20_000i32.to_be_bytes()[..], &resource.repeat(20_000), &[1]].concat();
     let mut stream = connect(node.address);
     stream.write_all(&frame(DESCRIBE_CONFIGS, 1, 2, &body)).expect("a small frame goes out");
-    let settings = answer(&mut stream).expect("settings are described");
+    let settings = read_response(&mut stream).expect("settings are described");
     assert!(settings.len() < 1 << 20, "an answer of {} bytes", settings.len());
     node.assert_unharmed();
     let most = node.most_memory_mib();
@@ -159,7 +159,7 @@ fn memory_for_converting_compressed_batches_is_limited() {
     wait_until("the topic to have a leader", Duration::from_secs(30), || {
         stream.write_all(&frame(METADATA, 1, 1, &topic)).expect("a frame goes out");
         // The error of the only partition follows the name, a flag and the number of partitions.
-        let body = answer(&mut stream).expect("Metadata is answered");
+        let body = read_response(&mut stream).expect("Metadata is answered");
         let found = body.windows(4).position(|window| window == b"bomb");
         found.is_some_and(|at| body.get(at + 9..at + 11) == Some(&[0, 0]))
     });
@@ -176,7 +176,7 @@ fn memory_for_converting_compressed_batches_is_limited() {
     node.assert_unharmed();
     for stream in &mut bombers {
         stream.set_read_timeout(Some(Duration::from_secs(120))).expect("a read timeout can be set");
-        assert!(answer(stream).is_some(), "each request is answered, with or without an error");
+        assert!(read_response(stream).is_some(), "each request is answered, with or without an error");
     }
     node.assert_unharmed();
     let most = node.most_memory_mib();
@@ -202,13 +202,13 @@ fn silent_and_half_closed_connections_do_not_block_other_clients() {
     let mut shut = connect(node.address);
     shut.write_all(&frame(API_VERSIONS, 0, 3, &[])).expect("a frame goes out");
     shut.shutdown(Shutdown::Write).expect("one side can be closed");
-    assert!(answer(&mut shut).is_some(), "a client that is done sending still gets its answer");
+    assert!(read_response(&mut shut).is_some(), "a client that is done sending still gets its answer");
     node.assert_unharmed();
     // Both are still served when they send the rest of their requests.
     half.write_all(&frame(METADATA, 1, 1, &[0, 0, 0, 0])[7..]).expect("the other half goes out");
-    assert!(answer(&mut half).is_some());
+    assert!(read_response(&mut half).is_some());
     silent.write_all(&frame(API_VERSIONS, 0, 4, &[])).expect("a frame goes out");
-    assert!(answer(&mut silent).is_some());
+    assert!(read_response(&mut silent).is_some());
 }
 
 #[test]

@@ -9,7 +9,7 @@ use raftsman_testkit::{ClusterOptions, ProcessCluster, raftsman_binary, wait_unt
 
 use crate::cluster::wire::serves_good_clients;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs `raftsman`. Returns whether it succeeded, and its output.
 fn raftsman(arguments: &[&str]) -> (bool, String) {
@@ -36,7 +36,7 @@ fn the_error_for_a_port_in_use_names_the_port() {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 1, ..Default::default() });
     let address = cluster.nodes[0].client_address;
     let _taken = TcpListener::bind(address).expect("the port is free");
-    let printed = cluster.nodes[0].start_in_vain();
+    let printed = cluster.nodes[0].start_expecting_failure();
     assert_says(&printed, &[&address.port().to_string(), "in use"]);
 }
 
@@ -46,22 +46,22 @@ fn the_error_for_a_directory_in_use_names_the_directory() {
     // A node accepts connections before it has locked its directory, but serves requests only after
     // that.
     let address = cluster.nodes[0].client_address;
-    wait_until("the node to serve", PATIENCE, || serves_good_clients(address));
+    wait_until("the node to serve", WAIT_TIMEOUT, || serves_good_clients(address));
     let directory = cluster.nodes[0].directory().join("data");
     let mut other = ProcessCluster::prepare(&ClusterOptions {
         nodes: 1,
         settings: vec![("log.dirs".into(), directory.display().to_string())],
         ..ClusterOptions::default()
     });
-    let printed = other.nodes[0].start_in_vain();
+    let printed = other.nodes[0].start_expecting_failure();
     assert_says(&printed, &[&directory.display().to_string(), "lock"]);
     assert!(cluster.nodes[0].is_running());
 }
 
 #[test]
 fn a_directory_that_cannot_be_made_is_named() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let file = folder.path().join("a-file");
+    let dir = tempfile::tempdir().expect("a temporary folder can be made");
+    let file = dir.path().join("a-file");
     std::fs::write(&file, "not a folder").expect("a file can be written");
     let directory = file.join("data").display().to_string();
     let mut cluster = ProcessCluster::prepare(&ClusterOptions {
@@ -69,16 +69,16 @@ fn a_directory_that_cannot_be_made_is_named() {
         settings: vec![("log.dirs".into(), directory.clone())],
         ..ClusterOptions::default()
     });
-    let printed = cluster.nodes[0].start_in_vain();
+    let printed = cluster.nodes[0].start_expecting_failure();
     assert_says(&printed, &[&directory]);
 }
 
 #[test]
-fn a_directory_of_another_node_or_cluster_is_refused() {
+fn a_directory_of_another_node_or_cluster_is_rejected() {
     let mut cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..Default::default() });
     let address = cluster.nodes[0].client_address;
-    wait_until("the node to serve", PATIENCE, || serves_good_clients(address));
-    cluster.nodes[0].stop(PATIENCE);
+    wait_until("the node to serve", WAIT_TIMEOUT, || serves_good_clients(address));
+    cluster.nodes[0].stop(WAIT_TIMEOUT);
     let data = cluster.nodes[0].directory().join("data");
     let properties = data.join("meta.properties");
     let original = std::fs::read_to_string(&properties).expect("a formatted directory has meta.properties");
@@ -91,21 +91,21 @@ fn a_directory_of_another_node_or_cluster_is_refused() {
             .collect()
     };
     std::fs::write(&properties, changed("node.id=", "77")).expect("the file can be written");
-    assert_says(&cluster.nodes[0].start_in_vain(), &["node.id", "77", "1"]);
+    assert_says(&cluster.nodes[0].start_expecting_failure(), &["node.id", "77", "1"]);
 
     std::fs::write(&properties, changed("cluster.id=", "AAAAAAAAAAAAAAAAAAAAAQ")).expect("the file can be written");
-    assert_says(&cluster.nodes[0].start_in_vain(), &["cluster", "AAAAAAAAAAAAAAAAAAAAAQ"]);
+    assert_says(&cluster.nodes[0].start_expecting_failure(), &["cluster", "AAAAAAAAAAAAAAAAAAAAAQ"]);
 
     std::fs::write(&properties, &original).expect("the file can be written");
     cluster.nodes[0].start();
-    wait_until("the node to serve again", PATIENCE, || serves_good_clients(address));
+    wait_until("the node to serve again", WAIT_TIMEOUT, || serves_good_clients(address));
 }
 
 #[test]
-fn a_broker_with_the_node_id_of_a_running_one_is_refused() {
+fn a_broker_with_the_node_id_of_a_running_one_is_rejected() {
     let mut cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..Default::default() });
     let address = cluster.nodes[0].client_address;
-    wait_until("the node to serve", PATIENCE, || serves_good_clients(address));
+    wait_until("the node to serve", WAIT_TIMEOUT, || serves_good_clients(address));
     let controller =
         cluster.nodes[0].setting("controller.quorum.voters").expect("a node is told its voters").to_owned();
     let endpoint = controller.split('@').nth(1).expect("a voter has an address").to_owned();
@@ -121,7 +121,7 @@ fn a_broker_with_the_node_id_of_a_running_one_is_refused() {
     twin.nodes[0].set("controller.quorum.voters", "");
     let listener = format!("PLAINTEXT://{}", twin.nodes[0].client_address);
     twin.nodes[0].set("listeners", &listener);
-    let printed = twin.nodes[0].start_in_vain();
+    let printed = twin.nodes[0].start_expecting_failure();
     assert_says(&printed, &["node.id", "1"]);
     assert!(cluster.nodes[0].is_running() && serves_good_clients(address));
 }
@@ -141,9 +141,9 @@ fn bad_settings_name_key_value_and_remedy() {
 }
 
 #[test]
-fn a_configuration_file_that_is_not_text_is_refused() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let file = folder.path().join("server.properties.gz").display().to_string();
+fn a_configuration_file_that_is_not_text_is_rejected() {
+    let directory = tempfile::tempdir().expect("a temporary folder can be made");
+    let file = directory.path().join("server.properties.gz").display().to_string();
     std::fs::write(&file, b"\x1f\x8b\x08\0\0\0\0\0").expect("a file can be written");
     let (succeeded, said) = raftsman(&["server", &file]);
     assert!(!succeeded, "{said}");
@@ -151,7 +151,7 @@ fn a_configuration_file_that_is_not_text_is_refused() {
 }
 
 #[test]
-fn invalid_topics_are_refused_with_kafkas_errors() {
+fn invalid_topics_are_rejected_with_kafkas_errors() {
     let cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..Default::default() });
     let bootstrap = cluster.bootstrap_servers();
     let create = |topic: &str, replication_factor: &str| {
@@ -168,7 +168,7 @@ fn invalid_topics_are_refused_with_kafkas_errors() {
             replication_factor,
         ])
     };
-    wait_until("the node to take topics", PATIENCE, || {
+    wait_until("the node to take topics", WAIT_TIMEOUT, || {
         create("warm-up", "1").0 || create("warm-up", "1").1.contains("exists")
     });
     let (succeeded, said) = create("orders", "3");

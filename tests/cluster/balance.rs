@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use raftsman_testkit::{
-    ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster, Tools, wait_until, wait_until_some,
+    ClusterOptions, Load, LoadOptions, ProcessCluster, Tools, WAIT_TIMEOUT, wait_until, wait_until_some,
 };
 
 const TOPIC: &str = "orders";
@@ -33,7 +33,7 @@ fn limits(tools: &Tools) -> String {
 /// fall behind for a moment.
 fn wait_until_held(tools: &Tools, expected: [(i32, usize); 3]) {
     let expected: BTreeMap<i32, usize> = expected.into_iter().filter(|(_, replicas)| *replicas > 0).collect();
-    wait_until(&format!("the brokers to hold {expected:?}"), PATIENCE, || held(tools) == expected);
+    wait_until(&format!("the brokers to hold {expected:?}"), WAIT_TIMEOUT, || held(tools) == expected);
 }
 
 fn set_for_all_brokers(tools: &Tools, setting: &str) {
@@ -60,7 +60,7 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     let load = Load::start(cluster.bootstrap_servers(), load);
 
     // The broker that is asked may hear of the new topic a little later.
-    let shown = wait_until_some("a plan for the topic", PATIENCE, || {
+    let shown = wait_until_some("a plan for the topic", WAIT_TIMEOUT, || {
         let shown = balance(&tools, &[]);
         (shown.contains("12 → 8") && shown.contains("holds more replicas")).then_some(shown)
     });
@@ -72,8 +72,8 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     let done = balance(&tools, &["--execute", "--throttle", "50MB"]);
     assert!(done.contains("The cluster is balanced."), "{done}");
     wait_until_held(&tools, [(1, 8), (2, 8), (3, 8)]);
-    wait_until("the limits to go", PATIENCE, || limits(&tools).is_empty());
-    wait_until("nothing to be left to move", PATIENCE, || balance(&tools, &[]).contains("Nothing has to move."));
+    wait_until("the limits to go", WAIT_TIMEOUT, || limits(&tools).is_empty());
+    wait_until("nothing to be left to move", WAIT_TIMEOUT, || balance(&tools, &[]).contains("Nothing has to move."));
 
     let emptied = balance(&tools, &["--drain", "3", "--execute"]);
     assert!(emptied.contains("kafka-cluster unregister") && emptied.contains("--id 3"), "{emptied}");
@@ -83,7 +83,7 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
 
     assert!(emptied.contains("one of 3 voters") && emptied.contains("controller.quorum.voters"), "{emptied}");
     assert!(!emptied.contains("remove-controller"), "a static quorum rejects that command: {emptied}");
-    wait_until("the drained broker to stay empty", PATIENCE, || {
+    wait_until("the drained broker to stay empty", WAIT_TIMEOUT, || {
         let shown = balance(&tools, &[]);
         shown.contains("cordoned") && shown.contains("Nothing has to move.")
     });
@@ -93,6 +93,6 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     tools.run("kafka-configs", &undo.split(' ').collect::<Vec<_>>()).expect("the broker is opened again");
     set_for_all_brokers(&tools, "balancer.enable=true");
     wait_until_held(&tools, [(1, 8), (2, 8), (3, 8)]);
-    wait_until("the limits to go", PATIENCE, || limits(&tools).is_empty());
+    wait_until("the limits to go", WAIT_TIMEOUT, || limits(&tools).is_empty());
     load.stop_and_check();
 }

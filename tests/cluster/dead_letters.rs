@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use raftsman_testkit::{ClusterOptions, ProcessCluster, Tools, wait_until};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long consumers wait for records. They end as soon as they have them.
-const PATIENCE_MS: &str = "60000";
+const TIMEOUT_MS: &str = "60000";
 
 #[test]
 fn a_broker_that_dies_loses_no_dead_letters() {
@@ -23,7 +23,9 @@ fn a_broker_that_dies_loses_no_dead_letters() {
                  errors.deadletterqueue.copy.record.enable=true";
     alter(&tools, "groups", "workers", group);
     assert_eq!(process(&tools, &["--max-messages", "2", "--reject"]), ["0", "1"]);
-    wait_until("the letters to wait", PATIENCE, || cluster.nodes[0].output().contains("dead-letter queue are delayed"));
+    wait_until("the letters to wait", WAIT_TIMEOUT, || {
+        cluster.nodes[0].output().contains("dead-letter queue are delayed")
+    });
 
     cluster.nodes[0].kill();
     cluster.nodes[0].start();
@@ -32,7 +34,7 @@ fn a_broker_that_dies_loses_no_dead_letters() {
     let enabled = ["--replication-factor", "1", "--config", "errors.deadletterqueue.group.enable=true"];
     run(&tools, "kafka-topics", &[&["--create", "--topic", "dlq.jobs"], &enabled[..]].concat());
     assert_eq!(process(&tools, &["--max-messages", "1"]), ["2"], "what was rejected does not come back");
-    let read = ["--topic", "dlq.jobs", "--from-beginning", "--max-messages", "2", "--timeout-ms", PATIENCE_MS];
+    let read = ["--topic", "dlq.jobs", "--from-beginning", "--max-messages", "2", "--timeout-ms", TIMEOUT_MS];
     let letters =
         run(&tools, "kafka-console-consumer", &[&read[..], &["--formatter-property", "print.headers=true"]].concat());
     let letters: Vec<&str> = letters.lines().collect();
@@ -53,7 +55,7 @@ fn alter(tools: &Tools, kind: &str, name: &str, settings: &str) {
 
 /// The values that a member of the group gets.
 fn process(tools: &Tools, arguments: &[&str]) -> Vec<String> {
-    let who = ["--topic", "jobs", "--group", "workers", "--timeout-ms", PATIENCE_MS];
+    let who = ["--topic", "jobs", "--group", "workers", "--timeout-ms", TIMEOUT_MS];
     run(tools, "kafka-console-share-consumer", &[&who[..], arguments].concat()).lines().map(str::to_owned).collect()
 }
 
@@ -73,7 +75,7 @@ fn the_prefix_and_automatic_creation_are_dynamic() {
         "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name=failed-jobs",
     );
     assert_eq!(process(&tools, &["--max-messages", "1", "--reject"]), ["0"]);
-    wait_until("the dead letter", PATIENCE, || {
+    wait_until("the dead letter", WAIT_TIMEOUT, || {
         tools.run("kafka-get-offsets", &["--topic", "failed-jobs"]).is_ok_and(|ends| ends.trim() == "failed-jobs:0:1")
     });
 }

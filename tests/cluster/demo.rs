@@ -5,18 +5,18 @@ use std::time::Duration;
 use raftsman_testkit::RunningCommand;
 
 /// Longer than the demo's own timeouts, so that the demo reports itself what hangs.
-const PATIENCE: Duration = Duration::from_secs(240);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Runs the demo and returns its exit code and output.
 fn play(arguments: &[&str]) -> (Option<i32>, String) {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let directory = tempfile::tempdir().expect("a temporary folder can be made");
     let mut demo = RunningCommand::start(&[&["demo"], arguments].concat(), |command| {
         // Data that the demo leaves behind is removed with the folder.
-        command.env("TMPDIR", folder.path());
+        command.env("TMPDIR", directory.path());
     })
-    .with_node_logs_in(folder.path());
-    let code = demo.wait(PATIENCE).code();
-    let left = std::fs::read_dir(folder.path()).expect("the folder is there").count();
+    .with_node_logs_in(directory.path());
+    let code = demo.wait(WAIT_TIMEOUT).code();
+    let left = std::fs::read_dir(directory.path()).expect("the folder is there").count();
     assert_eq!(left, usize::from(code != Some(0)), "data is left behind after failures only:\n{}", demo.output());
     (code, demo.output())
 }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, raftsman_binary, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, raftsman_binary, wait_until};
 
 use crate::cluster::bad_start::last_line;
 
@@ -50,7 +50,7 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
     let tools = cluster.tools();
     tools.create_topic("orders", PARTITIONS as usize, 3);
     let load = cluster.load("orders", PARTITIONS);
-    load.wait_for_acks(300, PATIENCE);
+    load.wait_for_acks(300, WAIT_TIMEOUT);
     tools.wait_until_in_sync("orders", 3);
     let directories: Vec<PathBuf> = DIRECTORIES.map(|name| cluster.nodes[1].directory().join(name)).into();
     let (failed, well) = (&directories[1], [&directories[0], &directories[2]]);
@@ -68,8 +68,8 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
                 && all.iter().all(|p| p.isr.contains(&2) != missing.contains(&format!("orders-{}", p.index)))
         })
     };
-    wait_until("what is in its other directories to be in sync", PATIENCE, has_its_others);
-    load.wait_for_acks(100, PATIENCE);
+    wait_until("what is in its other directories to be in sync", WAIT_TIMEOUT, has_its_others);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     for directory in well {
         for replica in replicas(directory, "orders") {
             assert!(!missing.contains(&replica), "{replica} was created again in {}", directory.display());
@@ -77,7 +77,7 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
     }
     // A node that does not answer in time is left out.
     let shown_by = |tool: &[&str], words: [&str; 2]| {
-        wait_until(&format!("{tool:?} to show {words:?}"), PATIENCE, || {
+        wait_until(&format!("{tool:?} to show {words:?}"), WAIT_TIMEOUT, || {
             let printed = output(&cluster, tool);
             words.iter().all(|word| printed.contains(word))
         });
@@ -88,7 +88,7 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
     tools.create_topic("later", 4, 3);
     // A new partition's replicas count as in sync before their brokers have created them.
     let created = || well.iter().map(|directory| replicas(directory, "later").len()).sum::<usize>();
-    wait_until("the new replicas to be in the directories that work", PATIENCE, || created() == 4);
+    wait_until("the new replicas to be in the directories that work", WAIT_TIMEOUT, || created() == 4);
 
     cluster.nodes[1].kill();
     put_back(failed);
@@ -97,8 +97,8 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
     tools.wait_until_in_sync("orders", 3);
     assert_eq!(replicas(failed, "orders"), missing, "they are what they were, and where");
     assert_eq!(cluster.nodes[1].lines_with(&["continues without it"]).len(), lost);
-    wait_until("all to be well", PATIENCE, || output(&cluster, &["health"]).lines().last() == Some("OK"));
-    load.wait_for_acks(100, PATIENCE);
+    wait_until("all to be well", WAIT_TIMEOUT, || output(&cluster, &["health"]).lines().last() == Some("OK"));
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     load.stop_and_check();
 }
 
@@ -110,7 +110,7 @@ fn a_node_without_any_usable_directory_ends_with_one_clear_line() {
     node.kill();
     let directory = node.data();
     fail(&directory);
-    let line = last_line(&node.start_in_vain());
+    let line = last_line(&node.start_expecting_failure());
     assert!(line.contains(&directory.display().to_string()) && line.contains("Not a directory"), "{line}");
     put_back(&directory);
     node.start();
@@ -126,7 +126,7 @@ fn a_replica_that_is_missing_from_its_directory_does_not_lead() {
     let tools = cluster.tools();
     tools.create_topic("orders", 3, 3);
     let load = cluster.load("orders", 3);
-    load.wait_for_acks(300, PATIENCE);
+    load.wait_for_acks(300, WAIT_TIMEOUT);
     tools.wait_until_in_sync("orders", 3);
     let leaders: Vec<Option<i32>> =
         tools.describe("orders").expect("the cluster answers").iter().map(|p| p.leader).collect();
@@ -137,19 +137,19 @@ fn a_replica_that_is_missing_from_its_directory_does_not_lead() {
         let index = leaders[partition].expect("each is led") as usize - 1;
         (index, cluster.nodes[index].data().join(format!("orders-{partition}")))
     };
-    let ((_, gone), (damaged_on, damaged)) = (replica(0), replica(1));
+    let ((_, gone), (corrupt_on, corrupt)) = (replica(0), replica(1));
     std::fs::remove_dir_all(gone).expect("the replica can be removed");
-    std::fs::write(damaged.join("partition.metadata"), "version: 0\n").expect("the file can be written");
+    std::fs::write(corrupt.join("partition.metadata"), "version: 0\n").expect("the file can be written");
     for node in &mut cluster.nodes {
         node.start();
     }
-    cluster.nodes[damaged_on].wait_for_line(&[
+    cluster.nodes[corrupt_on].wait_for_line(&[
         "has no valid topic id and is renamed",
         "orders-1",
         "partition.metadata",
     ]);
     tools.wait_until_in_sync("orders", 3);
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     load.stop_and_check();
 }
 
@@ -177,7 +177,7 @@ fn topics_that_were_being_created_when_all_nodes_were_killed_become_available() 
         tools.wait_until_in_sync(&topic, 3);
     }
     let load = cluster.load("orders-3", 12);
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     load.stop_and_check();
 }
 
@@ -189,14 +189,14 @@ fn partitions_on_a_disk_that_was_not_mounted_return_with_it() {
     cluster.start_nodes();
     cluster.tools().create_topic("orders", PARTITIONS as usize, 1);
     let load = cluster.load("orders", PARTITIONS);
-    load.wait_for_acks(300, PATIENCE);
+    load.wait_for_acks(300, WAIT_TIMEOUT);
     let node = &mut cluster.nodes[0];
-    node.stop(PATIENCE);
+    node.stop(WAIT_TIMEOUT);
     let on_first = replicas(&first, "orders");
     std::fs::rename(&second, &away).expect("a directory can be renamed");
     node.start();
     node.wait_for_line(&["orders-", "are missing", "mount the disk"]);
-    node.stop(PATIENCE);
+    node.stop(WAIT_TIMEOUT);
     assert_eq!((replicas(&first, "orders"), replicas(&second, "orders")), (on_first, Vec::new()));
     std::fs::remove_dir_all(&second).expect("the mount point was formatted");
     std::fs::rename(&away, &second).expect("a directory can be renamed");

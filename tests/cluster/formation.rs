@@ -5,10 +5,10 @@ use std::io::Write;
 use std::time::Duration;
 
 use raftsman_client::{Client, ClientOptions, NewTopic, Producer, ProducerOptions, ProducerRecord};
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, WAIT_TIMEOUT, wait_until};
 use tokio::runtime::Runtime;
 
-use crate::cluster::wire::{answer, connect, frame, hangs_up};
+use crate::cluster::wire::{connect, frame, hangs_up, read_response};
 
 const METADATA: i16 = 3;
 const LEADER_NOT_AVAILABLE: [u8; 2] = 5i16.to_be_bytes();
@@ -39,7 +39,7 @@ fn a_single_node_of_three_logs_what_it_waits_for_and_clients_retry() {
     // exist.
     let mut client = connect(cluster.nodes[1].client_address);
     client.write_all(&metadata_request(Some("orders"))).expect("the broker takes requests");
-    let body = answer(&mut client).expect("an answer");
+    let body = read_response(&mut client).expect("an answer");
     assert!(body.windows(8).any(|bytes| bytes[..2] == LEADER_NOT_AVAILABLE && bytes[4..] == *b"orde"), "{body:?}");
     client.write_all(&metadata_request(None)).expect("the broker takes requests");
     assert!(hangs_up(&mut client), "it knows no list of topics");
@@ -78,19 +78,19 @@ fn start_apart(order: [usize; 3]) {
     cluster.nodes[second].start();
     tools.create_topic("orders", 2, 2);
     let load = cluster.load("orders", 2);
-    load.wait_for_acks(2_000, PATIENCE);
+    load.wait_for_acks(2_000, WAIT_TIMEOUT);
 
     cluster.nodes[last].start();
     tools.create_topic("all-three", 2, 3);
     tools.wait_until_in_sync("all-three", 3);
-    load.wait_for_acks(200, PATIENCE);
+    load.wait_for_acks(200, WAIT_TIMEOUT);
     // The last node must be a voter, because it is one of the two that are left.
     cluster.nodes[last].wait_for_line(&["this controller votes"]);
     cluster.nodes[first].kill();
     tools.create_topic("of-the-last-two", 1, 2);
     cluster.nodes[first].start();
     tools.wait_until_in_sync("all-three", 3);
-    load.wait_for_acks(200, PATIENCE);
+    load.wait_for_acks(200, WAIT_TIMEOUT);
     load.stop_and_check();
 }
 
@@ -174,22 +174,24 @@ fn a_minority_acknowledges_nothing_and_the_cluster_recovers() {
     let tools = cluster.tools();
     tools.create_topic("orders", 3, 3);
     let load_of_all = cluster.load("orders", 3);
-    load_of_all.wait_for_acks(300, PATIENCE);
+    load_of_all.wait_for_acks(300, WAIT_TIMEOUT);
     for lost in [[1, 2], [0, 2], [0, 1]] {
         let left = 3 - lost[0] - lost[1];
         // The remaining node leads this topic, so that it gets requests all the time.
         let topic = format!("led-by-{}", cluster.nodes[left].id);
         create_topic_led_by(&cluster, &topic, left);
         let load_of_left = cluster.load(&topic, 1);
-        load_of_left.wait_for_acks(100, PATIENCE);
+        load_of_left.wait_for_acks(100, WAIT_TIMEOUT);
         let alone = ["no active controller", "1 of 3", "do"];
         let said = cluster.nodes[left].lines_with(&alone).len();
         for index in lost {
             cluster.nodes[index].kill();
         }
-        wait_until("the node that is left to say so", PATIENCE, || cluster.nodes[left].lines_with(&alone).len() > said);
+        wait_until("the node that is left to say so", WAIT_TIMEOUT, || {
+            cluster.nodes[left].lines_with(&alone).len() > said
+        });
         let acks = || (load_of_all.acks(), load_of_left.acks());
-        wait_until("the last acks to arrive", PATIENCE, || {
+        wait_until("the last acks to arrive", WAIT_TIMEOUT, || {
             let before = acks();
             std::thread::park_timeout(Duration::from_millis(100));
             acks() == before
@@ -200,8 +202,8 @@ fn a_minority_acknowledges_nothing_and_the_cluster_recovers() {
         for index in lost {
             cluster.nodes[index].start();
         }
-        load_of_all.wait_for_acks(300, PATIENCE);
-        load_of_left.wait_for_acks(100, PATIENCE);
+        load_of_all.wait_for_acks(300, WAIT_TIMEOUT);
+        load_of_left.wait_for_acks(100, WAIT_TIMEOUT);
         load_of_left.stop_and_check();
         tools.wait_until_in_sync("orders", 3);
     }
@@ -222,7 +224,7 @@ fn create_topic_led_by(cluster: &ProcessCluster, name: &str, index: usize) {
     created.unwrap_or_else(|error| panic!("topic {name} cannot be created: {error}"));
     let tools = cluster.tools();
     tools.wait_until_in_sync(name, 3);
-    wait_until("the first of its replicas to lead it", PATIENCE, || {
+    wait_until("the first of its replicas to lead it", WAIT_TIMEOUT, || {
         tools.describe(name).is_ok_and(|all| all.len() == 2 && all.iter().all(|p| p.leader == Some(leader)))
     });
 }
@@ -284,7 +286,7 @@ fn a_voter_can_change_its_address_while_the_other_nodes_keep_their_files() {
     let tools = cluster.tools();
     tools.create_topic("orders", 3, 3);
     let load = cluster.load("orders", 3);
-    load.wait_for_acks(200, PATIENCE);
+    load.wait_for_acks(200, WAIT_TIMEOUT);
     let new_address = NewAddress::for_third_node(&cluster);
     cluster.kill_and_wait_until_missed(cluster.nodes[2].id, "orders");
     let moved = &mut cluster.nodes[2];
@@ -296,9 +298,9 @@ fn a_voter_can_change_its_address_while_the_other_nodes_keep_their_files() {
     cluster.nodes[1].kill();
     cluster.nodes[0].kill();
     cluster.nodes[0].start();
-    load.wait_for_acks(200, PATIENCE);
+    load.wait_for_acks(200, WAIT_TIMEOUT);
     cluster.nodes[1].start();
-    wait_until("the whole cluster to be back", PATIENCE, || tools.active_controller().is_ok());
+    wait_until("the whole cluster to be back", WAIT_TIMEOUT, || tools.active_controller().is_ok());
     tools.wait_until_in_sync("orders", 3);
     load.stop_and_check();
 }
@@ -312,7 +314,7 @@ fn a_voter_is_replaced_by_an_empty_one_at_another_address() {
     let tools = cluster.tools();
     tools.create_topic("orders", 3, 3);
     let load = cluster.load("orders", 3);
-    load.wait_for_acks(200, PATIENCE);
+    load.wait_for_acks(200, WAIT_TIMEOUT);
     let new_address = NewAddress::for_third_node(&cluster);
     let votes = cluster.nodes[2].lines_with(&["this controller votes"]).len();
     cluster.kill_and_wait_until_missed(cluster.nodes[2].id, "orders");
@@ -322,23 +324,23 @@ fn a_voter_is_replaced_by_an_empty_one_at_another_address() {
     replaced.set("listeners", &new_address.listeners);
     replaced.set("controller.quorum.voters", &new_address.voters);
     replaced.start();
-    wait_until("the new node to vote", PATIENCE, || {
+    wait_until("the new node to vote", WAIT_TIMEOUT, || {
         cluster.nodes[2].lines_with(&["this controller votes"]).len() > votes
     });
     tools.wait_until_in_sync("orders", 3);
     for index in 0..2 {
         let node = &mut cluster.nodes[index];
-        node.stop(PATIENCE);
+        node.stop(WAIT_TIMEOUT);
         node.set("controller.quorum.voters", &new_address.voters);
         node.start();
         tools.wait_until_in_sync("orders", 3);
-        load.wait_for_acks(100, PATIENCE);
+        load.wait_for_acks(100, WAIT_TIMEOUT);
     }
     // Now each of the other nodes can be lost, because the new one votes too.
     for index in 0..2 {
         cluster.nodes[index].kill();
         cluster.tools().create_topic(&format!("without-{}", index + 1), 1, 2);
-        load.wait_for_acks(200, PATIENCE);
+        load.wait_for_acks(200, WAIT_TIMEOUT);
         cluster.nodes[index].start();
         cluster.tools().wait_until_in_sync("orders", 3);
     }

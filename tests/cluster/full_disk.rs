@@ -13,7 +13,7 @@ use raftsman_types::TopicPartition;
 
 use crate::cluster::undelete::{check, deleted, write};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const RECORDS: usize = 200;
 const RECORD_BYTES: usize = 100_000;
 
@@ -53,10 +53,10 @@ impl Drop for SmallDisk {
 
 #[test]
 #[ignore = "needs root"]
-fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
+fn a_node_with_a_full_disk_rejects_records_until_there_is_space() {
     require(&[Need::Root]);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let disk = SmallDisk::mount(&folder.path().join("disk"), 64);
+    let directory = tempfile::tempdir().expect("a temporary folder can be made");
+    let disk = SmallDisk::mount(&directory.path().join("disk"), 64);
     let data = disk.0.join("data").display().to_string();
     let settings = vec![("log.dirs".to_owned(), data.clone())];
     let mut cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 1, settings, ..Default::default() });
@@ -97,7 +97,7 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
 
     disk.free_space();
     runtime
-        .block_on(async { tokio::time::timeout(PATIENCE, sending).await })
+        .block_on(async { tokio::time::timeout(WAIT_TIMEOUT, sending).await })
         .expect("in time")
         .expect("all acknowledged");
     cluster.node(1).wait_for_line(&["the disk has space again"]);
@@ -122,10 +122,10 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
 
 #[test]
 #[ignore = "needs root"]
-fn the_oldest_deleted_topic_makes_room_before_a_record_is_refused() {
+fn the_oldest_deleted_topic_makes_space_before_a_record_is_rejected() {
     require(&[Need::Root]);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let disk = SmallDisk::mount(&folder.path().join("disk"), 64);
+    let directory = tempfile::tempdir().expect("a temporary folder can be made");
+    let disk = SmallDisk::mount(&directory.path().join("disk"), 64);
     let data = disk.0.join("data").display().to_string();
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[("log.dirs", &data)]));
     let tools = cluster.tools();
@@ -141,9 +141,9 @@ fn the_oldest_deleted_topic_makes_room_before_a_record_is_refused() {
     cluster.start_nodes();
     write(&tools, "orders", 0..80, RECORD_BYTES);
     assert_eq!(cluster.node(1).lines_with(&["the disk is full"]), Vec::<String>::new());
-    wait_until("the loss is known", PATIENCE, || deleted(&tools).contains("gone in"));
-    let refused = tools.run("topics", &["undelete", "first"]).expect_err("its files are gone");
-    assert!(refused.contains("when disk space runs low"), "{refused}");
+    wait_until("the loss is known", WAIT_TIMEOUT, || deleted(&tools).contains("gone in"));
+    let rejected = tools.run("topics", &["undelete", "first"]).expect_err("its files are gone");
+    assert!(rejected.contains("when disk space runs low"), "{rejected}");
     tools.run("topics", &["undelete", "second"]).expect("the newer one is kept");
     check(&tools, "second", 20);
 }
@@ -163,6 +163,6 @@ async fn read(client: &Client, at_least: usize) -> Vec<usize> {
             }
         }
     };
-    tokio::time::timeout(PATIENCE, reading).await.expect("records come in time");
+    tokio::time::timeout(WAIT_TIMEOUT, reading).await.expect("records come in time");
     numbers
 }

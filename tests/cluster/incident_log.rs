@@ -1,6 +1,6 @@
 //! What the nodes' logs say, at the default level, when a node is killed and comes back.
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
 
 #[test]
 fn the_logs_tell_the_story_of_a_killed_active_controller_in_few_lines() {
@@ -18,7 +18,7 @@ fn the_logs_tell_the_story_of_a_killed_active_controller_in_few_lines() {
 
     let said = |words: &[&str]| {
         let found = || cluster.nodes.iter().any(|node| !node.lines_with(words).is_empty());
-        wait_until(&format!("a line with {words:?}"), PATIENCE, found);
+        wait_until(&format!("a line with {words:?}"), WAIT_TIMEOUT, found);
     };
     said(&[&format!("broker {victim} is fenced, because "), "New leader: ", "Smaller ISR: 30 partitions (orders-0"]);
     said(&[&format!("broker {victim} has restarted after an unclean shutdown")]);

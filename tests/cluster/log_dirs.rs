@@ -7,7 +7,7 @@ use raftsman_testkit::{ClusterOptions, Load, LoadOptions, ProcessCluster, Tools,
 
 const PARTITIONS: i32 = 3;
 const MOVES: usize = 6;
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A plan for `kafka-reassign-partitions` with this log directory for all replicas.
 fn plan(directory: &str) -> String {
@@ -38,7 +38,7 @@ fn replicas_move_between_log_directories_and_survive_kills() {
     let file = cluster.node(1).directory().join("plan.json");
     let file = file.to_str().expect("the path is text").to_owned();
     for round in 0..MOVES {
-        load.wait_for_acks(500, PATIENCE);
+        load.wait_for_acks(500, WAIT_TIMEOUT);
         let target = &directories[round % 2];
         std::fs::write(&file, plan(target)).expect("the plan can be written");
         let asked = reassign(&tools, &["--reassignment-json-file", &file, "--execute"]);
@@ -50,7 +50,7 @@ fn replicas_move_between_log_directories_and_survive_kills() {
             cluster.node(1).start();
             cluster.wait_until_listening();
         }
-        wait_until("all replicas are there", PATIENCE, || {
+        wait_until("all replicas are there", WAIT_TIMEOUT, || {
             let said = reassign(&tools, &["--reassignment-json-file", &file, "--verify"]);
             said.matches("completed successfully").count() == PARTITIONS as usize
         });

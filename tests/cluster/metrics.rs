@@ -11,7 +11,7 @@ use raftsman_client::{
     Client, ClientOptions, Consumer, ConsumerOptions, NewTopic, Producer, ProducerOptions, ProducerRecord, StartAt,
 };
 use raftsman_testkit::{
-    ClusterOptions, Need, PATIENCE, ProcessCluster, http, installed_clients, require, wait_until, wait_until_some,
+    ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, http, installed_clients, require, wait_until, wait_until_some,
 };
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
@@ -33,7 +33,7 @@ const ADDED: [&str; 2] = ["job", "instance"];
 type Series = BTreeMap<String, BTreeSet<String>>;
 
 #[test]
-fn metrics_show_the_backlog_and_answer_the_dashboard_and_the_alerts() {
+fn metrics_show_the_backlog_and_match_the_dashboard_and_the_alerts() {
     let pages = pages_of_a_used_cluster();
     check_backlog(&pages);
     check_build_info(&pages[0]);
@@ -84,10 +84,10 @@ fn pages_of_a_used_cluster() -> Vec<String> {
     destination.follow(&source, "");
     destination.wait_for_row("mirrored 0 following 1");
 
-    wait_until("the tiered topic's metrics", PATIENCE, || {
+    wait_until("the tiered topic's metrics", WAIT_TIMEOUT, || {
         addresses.iter().any(|address| http::get(*address, "/metrics").contains("\nraftsman_remote_end_offset{"))
     });
-    let pages = wait_until_some("the lag in every partition", PATIENCE, || {
+    let pages = wait_until_some("the lag in every partition", WAIT_TIMEOUT, || {
         let pages: Vec<String> = addresses.iter().map(|address| http::get(*address, "/metrics")).collect();
         let ages = |page: &String| page.matches("\nkafka_consumergroup_lag_seconds{consumergroup=\"readers\"").count();
         // On a busy machine a replica may fall behind for a moment, or another controller be
@@ -95,7 +95,9 @@ fn pages_of_a_used_cluster() -> Vec<String> {
         let is_calm = sum(&pages, ACTIVE_CONTROLLERS) == 1.0 && sum(&pages, UNDER_REPLICATED) == 0.0;
         (is_calm && pages.iter().map(ages).sum::<usize>() == PARTITIONS as usize).then_some(pages)
     });
-    wait_until("the node to be ready", PATIENCE, || http::Request::get("/ready").send(addresses[0]).body == "ready\n");
+    wait_until("the node to be ready", WAIT_TIMEOUT, || {
+        http::Request::get("/ready").send(addresses[0]).body == "ready\n"
+    });
     pages
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use raftsman_testkit::{ClusterOptions, ProcessCluster, RunningCommand, wait_until};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Lines of a `server.properties` with a mistake, and what the message says. These nodes do not
 /// start.
@@ -109,74 +109,75 @@ impl Placeholders {
 }
 
 /// What `raftsman` prints when it is called with these words. It has to end.
-fn raftsman(folder: &Path, line: &str) -> String {
+fn raftsman(directory: &Path, line: &str) -> String {
     let words: Vec<String> = line.split(' ').map(|word| word.replace('+', " ")).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let mut command = RunningCommand::start(&words, |command| {
-        command.current_dir(folder).stdin(Stdio::null());
+        command.current_dir(directory).stdin(Stdio::null());
     });
-    command.wait(PATIENCE);
+    command.wait(WAIT_TIMEOUT);
     command.output()
 }
 
 #[test]
-fn beginners_mistakes_are_answered_with_cause_and_remedy() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let folder = folder.path();
-    let (mut node, placeholders) = node_with_mistakes(folder);
+fn beginners_mistakes_get_cause_and_remedy() {
+    let directory = tempfile::tempdir().expect("a temporary folder can be made");
+    let directory = directory.path();
+    let (mut node, placeholders) = node_with_mistakes(directory);
     for (mistake, words) in WARNINGS {
         let words: Vec<String> = words.iter().map(|word| placeholders.fill(word)).collect();
         let is_said = |line: &str| words.iter().all(|word| line.contains(word));
-        node.wait_for(mistake, PATIENCE, |said| said.lines().any(is_said).then_some(()));
+        node.wait_for(mistake, WAIT_TIMEOUT, |said| said.lines().any(is_said).then_some(()));
     }
     let topics = placeholders.fill("kafka-topics --bootstrap-server {node} --create --topic orders --partitions 2");
-    wait_until("the node to take topics", PATIENCE, || {
-        let said = raftsman(folder, &topics);
+    wait_until("the node to take topics", WAIT_TIMEOUT, || {
+        let said = raftsman(directory, &topics);
         said.contains("Created topic orders") || said.contains("already exists")
     });
     let filled =
         placeholders.fill("kafka-verifiable-producer --bootstrap-server {node} --topic orders --max-messages 9");
-    raftsman(folder, &filled);
+    raftsman(directory, &filled);
 
-    std::fs::write(folder.join("brief.properties"), "default.api.timeout.ms=500").expect("a file can be written");
+    std::fs::write(directory.join("brief.properties"), "default.api.timeout.ms=500").expect("a file can be written");
     let mut wrong = Vec::new();
     for (mistake, lines, words) in FILES {
         let data = if lines.contains("log.dirs") {
             String::new()
         } else {
-            format!("log.dirs={}\n", folder.join("other").display())
+            format!("log.dirs={}\n", directory.join("other").display())
         };
-        let file = folder.join("server.properties");
+        let file = directory.join("server.properties");
         std::fs::write(&file, format!("{data}{}\n", placeholders.fill(lines))).expect("a file can be written");
-        wrong.extend(placeholders.judge(mistake, &raftsman(folder, "server server.properties"), words));
+        wrong.extend(placeholders.judge(mistake, &raftsman(directory, "server server.properties"), words));
     }
     for (mistake, line, words) in COMMANDS {
-        wrong.extend(placeholders.judge(mistake, &raftsman(folder, &placeholders.fill(line)), words));
+        wrong.extend(placeholders.judge(mistake, &raftsman(directory, &placeholders.fill(line)), words));
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 
-    let large = folder.join("large");
+    let large = directory.join("large");
     std::fs::write(&large, "x".repeat(2 << 20)).expect("a file can be written");
     let producer = placeholders.fill("kafka-console-producer --bootstrap-server {node} --topic orders");
     let mut producer = RunningCommand::start(&producer.split(' ').collect::<Vec<_>>(), |command| {
         command.stdin(std::fs::File::open(&large).expect("the file is there"));
     });
-    producer.wait_for("a record that is too large", PATIENCE, |said| said.contains("max.message.bytes").then_some(()));
+    producer
+        .wait_for("a record that is too large", WAIT_TIMEOUT, |said| said.contains("max.message.bytes").then_some(()));
 
     let group = placeholders.fill("kafka-console-consumer --bootstrap-server {node} --topic orders --group readers");
     let _consumer = RunningCommand::start(&group.split(' ').collect::<Vec<_>>(), |_| {});
     let reset = placeholders.fill(
         "kafka-consumer-groups --bootstrap-server {node} --group readers --reset-offsets --to-earliest --topic orders",
     );
-    wait_until("the offsets of a group with members to stay", PATIENCE, || {
-        raftsman(folder, &reset).contains("Stop its consumers first")
+    wait_until("the offsets of a group with members to stay", WAIT_TIMEOUT, || {
+        raftsman(directory, &reset).contains("Stop its consumers first")
     });
 }
 
 /// Starts a node from a file as Windows' editor saves it (UTF-16, with a byte-order mark), with
 /// quotation marks around values. Clients of its second listener are told a port where nobody
 /// listens.
-fn node_with_mistakes(folder: &Path) -> (RunningCommand, Placeholders) {
+fn node_with_mistakes(directory: &Path) -> (RunningCommand, Placeholders) {
     let cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 1, ..Default::default() });
     let client = cluster.nodes[0].client_address;
     let voter = cluster.nodes[0].setting("controller.quorum.voters").expect("a node knows its voters").to_owned();
@@ -188,7 +189,7 @@ fn node_with_mistakes(folder: &Path) -> (RunningCommand, Placeholders) {
         .map(|address| TcpListener::bind(address.as_str()).expect("a port is free"));
     let [_, _, wrong, closed, spare] = held.each_ref().map(|socket| socket.local_addr().expect("it has an address"));
     drop(held);
-    let data = folder.join("data").display().to_string();
+    let data = directory.join("data").display().to_string();
     let lines = [
         "node.id=\"1\"".to_owned(),
         "process.roles=broker, controller".to_owned(),
@@ -203,12 +204,12 @@ fn node_with_mistakes(folder: &Path) -> (RunningCommand, Placeholders) {
         "console.listener=none".to_owned(),
     ];
     let text = format!("\u{feff}{}\r\n", lines.join("\r\n"));
-    let file = folder.join("windows.properties");
+    let file = directory.join("windows.properties");
     let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     std::fs::write(&file, bytes).expect("a file can be written");
     let path = file.display().to_string();
     let mut node = RunningCommand::start(&["server", &path], |_| {});
-    node.wait_for("the node to serve", PATIENCE, |said| said.contains("ready").then_some(()));
+    node.wait_for("the node to serve", WAIT_TIMEOUT, |said| said.contains("ready").then_some(()));
     let placeholders = [
         ("node", client.to_string()),
         ("controller", controller),

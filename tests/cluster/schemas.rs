@@ -10,21 +10,21 @@ use std::sync::mpsc::{Receiver, channel};
 use raftsman_testkit::raftsman_binary;
 
 #[track_caller]
-fn run(folder: &Path, words: &str, code: i32, expected: &str) {
+fn run(directory: &Path, words: &str, code: i32, expected: &str) {
     let mut command = Command::new(raftsman_binary());
-    let output = command.arg("schemas").args(words.split(' ')).current_dir(folder).output().expect("it starts");
+    let output = command.arg("schemas").args(words.split(' ')).current_dir(directory).output().expect("it starts");
     let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(output.status.code() == Some(code) && printed.contains(expected), "{words}: {printed}");
 }
 
 /// A server that gives these answers in turn and then ends. Returns its URL, and the method and
 /// path of each request. Every answer names a path on the same server to go on to.
-pub fn serve(answers: &[(u16, &'static str)]) -> (String, Receiver<String>) {
+pub fn serve(responses: &[(u16, &'static str)]) -> (String, Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let url = format!("http://{}/api/", listener.local_addr().expect("it is bound"));
-    let (answers, (sender, requests)) = (answers.to_vec(), channel());
+    let (responses, (sender, requests)) = (responses.to_vec(), channel());
     std::thread::spawn(move || -> std::io::Result<()> {
-        for (status, body) in answers {
+        for (status, body) in responses {
             let (mut stream, mut head) = (BufReader::new(listener.accept()?.0), String::new());
             while stream.read_line(&mut head)? > 2 {}
             let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
@@ -44,7 +44,7 @@ fn order(fields: &str) -> String {
 
 #[test]
 fn files_are_checked_and_compared_with_exit_codes() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     for (name, text) in [
         ("1.avsc", order("")),
         ("2.avsc", order(r#",{"name":"note","type":"string","default":""}"#)),
@@ -55,7 +55,7 @@ fn files_are_checked_and_compared_with_exit_codes() {
         ("order.proto", "syntax = \"proto3\"; import \"id.proto\"; message Order { Id id = 1; }".to_owned()),
         ("order.txt", order("")),
     ] {
-        fs::write(folder.path().join(name), text).unwrap();
+        fs::write(directory.path().join(name), text).unwrap();
     }
     for (words, code, expected) in [
         ("check 1.avsc 3.AVSC open.json id.proto", 0, "id.proto is valid."),
@@ -79,21 +79,21 @@ fn files_are_checked_and_compared_with_exit_codes() {
         ("register 1.avsc --subject s --reference 2.avsc", 2, "--registered NAME=SUBJECT"),
         ("list --format avro", 2, "this reads none"),
     ] {
-        run(folder.path(), words, code, expected);
+        run(directory.path(), words, code, expected);
     }
 }
 
 #[test]
-fn other_registries_and_other_servers_get_clear_answers() {
+fn other_registries_and_other_servers_get_clear_responses() {
     const LOOP: &str = r#"{"id":1,"version":1,"schemaType":"JSON","schema":"{}",
                            "references":[{"name":"a","subject":"a b","version":1}]}"#;
     const NO_SCHEMA: &str = r#"{"error_code":40403}"#;
     const BUSY: (u16, &str) = (503, r#"{"message":"loading"}"#);
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("a.json"), "{}").unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("a.json"), "{}").unwrap();
     let check = "check a.json --subject s";
     let looping = "register a.json --subject :.c:s --normalize --registered a=b@1";
-    for (words, answers, code, expected, last_request) in [
+    for (words, responses, code, expected, last_request) in [
         ("list", &[BUSY, (200, r#"["a"]"#)][..], 0, "a\n", "GET /api/subjects"),
         ("list --command-property max.retries=1", &[BUSY, BUSY], 2, "503: loading", "GET /api/subjects"),
         ("list", &[(307, "")], 2, "redirects are not followed", "GET /api/subjects"),
@@ -105,9 +105,12 @@ fn other_registries_and_other_servers_get_clear_answers() {
         (check, &[(404, ""), (200, r#"{"is_compatible":false}"#)], 1, "latest only", "/versions/latest?"),
         (looping, &[(200, LOOP), (200, r#"{"id":9}"#)], 0, "with id 9", "/%3A.c%3As/versions?normalize=true"),
     ] {
-        let (url, requests) = serve(answers);
-        run(folder.path(), &format!("{words} --registry {url}"), code, expected);
+        let (url, requests) = serve(responses);
+        run(directory.path(), &format!("{words} --registry {url}"), code, expected);
         let requests = Vec::from_iter(requests.try_iter());
-        assert!(requests.len() == answers.len() && requests[answers.len() - 1].contains(last_request), "{requests:?}");
+        assert!(
+            requests.len() == responses.len() && requests[responses.len() - 1].contains(last_request),
+            "{requests:?}"
+        );
     }
 }

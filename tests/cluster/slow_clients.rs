@@ -9,7 +9,7 @@ use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopi
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Request, RequestHeader, decode_response, encode_request};
 use raftsman_records::{BatchBuilder, Compression, split_batches};
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, http, wait_until};
 use raftsman_types::LeaderEpoch;
 
 use super::wire;
@@ -47,10 +47,10 @@ impl Broker {
         let topic = TopicProduceData { name: TOPIC.into(), partition_data: vec![data], ..Default::default() };
         let request =
             frame(&ProduceRequest { acks: 1, timeout_ms: 30_000, topic_data: vec![topic], ..Default::default() });
-        wait_until("a batch to be accepted", PATIENCE, || {
+        wait_until("a batch to be accepted", WAIT_TIMEOUT, || {
             let mut stream = wire::connect(self.address);
             stream.write_all(&request).expect("the request is read");
-            let response = wire::answer(&mut stream).expect("the producer is served");
+            let response = wire::read_response(&mut stream).expect("the producer is served");
             let (_, response) = decode_response::<ProduceRequest>(response.into(), VERSION).expect("it is valid");
             response.responses[0].partition_responses[0].error_code == 0
         });
@@ -143,18 +143,18 @@ fn consumers_that_never_read_hold_up_neither_producers_nor_other_consumers() {
     let broker = Broker::start(1, &settings, &[]);
     broker.produce(0, 12_000_000);
     let never_read = Vec::from_iter((0..3).map(|_| Consumer::start(&broker)));
-    wait_until("a fetch to wait for memory", PATIENCE, || broker.metric("raftsman_fetch_memory_waits_total ") > 0);
+    wait_until("a fetch to wait for memory", WAIT_TIMEOUT, || broker.metric("raftsman_fetch_memory_waits_total ") > 0);
     assert!(broker.metric(USED) < 36_000_000);
     assert_eq!(broker.metric("raftsman_memory_budget_bytes{budget=\"responses\"}"), 20_000_000);
     broker.produce(0, 100_000);
     let mut consumer = Consumer::start(&broker);
-    wait_until("the other consumer to read everything", PATIENCE, || {
+    wait_until("the other consumer to read everything", WAIT_TIMEOUT, || {
         consumer.read(16 * MIB);
         consumer.records() == 2
     });
     assert!(broker.metric("raftsman_network_stalled_connections_total ") > 0);
     drop((never_read, consumer));
-    wait_until("all memory to be released", PATIENCE, || broker.metric(USED) == 0);
+    wait_until("all memory to be released", WAIT_TIMEOUT, || broker.metric(USED) == 0);
 }
 
 /// At this rate, the socket does not become writable within the time that closes a stalled connection.
@@ -163,10 +163,10 @@ fn a_slow_consumer_stays_connected_while_the_budget_is_exhausted() {
     let broker = Broker::start(1, &[("queued.max.response.bytes", "10000000"), ("message.max.bytes", "20000000")], &[]);
     broker.produce(0, 12_000_000);
     let mut consumer = Consumer::start(&broker);
-    wait_until("the response", PATIENCE, || broker.metric(USED) > 0);
+    wait_until("the response", WAIT_TIMEOUT, || broker.metric(USED) > 0);
     let _waiting = Consumer::start(&broker);
     let began = Instant::now();
-    wait_until("the consumer to read 1 MB at 150 kB/s", PATIENCE, || {
+    wait_until("the consumer to read 1 MB at 150 kB/s", WAIT_TIMEOUT, || {
         consumer.read(150 * began.elapsed().as_millis() as usize - consumer.received.len());
         consumer.received.len() > 1_000_000
     });
@@ -179,10 +179,10 @@ fn many_consumers_of_a_large_batch_stay_within_the_memory_limit() {
     let mut broker = Broker::start(1, &[("message.max.bytes", "30000000")], &launcher);
     broker.produce(0, 20_000_000);
     // After a restart the batch comes from the file.
-    broker.cluster.node(1).stop(PATIENCE);
+    broker.cluster.node(1).stop(WAIT_TIMEOUT);
     broker.cluster.start_nodes();
     let _never_read = Vec::from_iter((0..60).map(|_| Consumer::start(&broker)));
-    wait_until("most fetches to wait", PATIENCE, || broker.metric("raftsman_fetch_memory_waits_total ") >= 50);
+    wait_until("most fetches to wait", WAIT_TIMEOUT, || broker.metric("raftsman_fetch_memory_waits_total ") >= 50);
     assert!(broker.metric("process_resident_memory_bytes ") < 384 * MIB && broker.metric(USED) <= 80 * MIB);
 }
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use raftsman_client::NewTopic;
-use raftsman_testkit::{ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster, ProcessNode, Tools, execute};
+use raftsman_testkit::{ClusterOptions, Load, LoadOptions, ProcessCluster, ProcessNode, Tools, WAIT_TIMEOUT, execute};
 use rustix::process::Signal;
 
 const TOPIC: &str = "orders";
@@ -45,9 +45,9 @@ fn write_around_snapshot(cluster: &mut ProcessCluster, addresses: &str) -> (Load
     let tools = Tools::at(addresses.to_owned());
     tools.create_topic(TOPIC, 3, 3);
     let load = Load::start(addresses.to_owned(), LoadOptions::new(TOPIC, 3));
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     let snapshot = take_snapshot(cluster.node(LAST));
-    load.wait_for_acks(300, PATIENCE);
+    load.wait_for_acks(300, WAIT_TIMEOUT);
     tools.wait_until_in_sync(TOPIC, 3);
     (load, snapshot)
 }
@@ -56,7 +56,7 @@ fn write_around_snapshot(cluster: &mut ProcessCluster, addresses: &str) -> (Load
 fn a_restored_broker_that_starts_first_does_not_lead() {
     let (mut cluster, addresses) = start(&[("min.insync.replicas", "2")]);
     let (load, snapshot) = write_around_snapshot(&mut cluster, &addresses);
-    BROKERS.into_iter().for_each(|id| _ = cluster.node(id).stop(PATIENCE));
+    BROKERS.into_iter().for_each(|id| _ = cluster.node(id).stop(WAIT_TIMEOUT));
     restore(cluster.node(LAST), snapshot);
     cluster.node(LAST).start();
     cluster.node(LAST).wait_for_line(&["the log directory is stale"]);
@@ -67,7 +67,7 @@ fn a_restored_broker_that_starts_first_does_not_lead() {
     assert_eq!(described.matches("Elr: 3\t").count(), 3, "only broker 3 is eligible: {described}");
     [2, 3].into_iter().for_each(|id| cluster.node(id).start());
     alone.wait_until_in_sync(TOPIC, 3);
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     load.stop_and_check();
 }
 
@@ -81,7 +81,7 @@ fn a_rollback_without_a_witness_loses_to_the_longer_log() {
     restore(cluster.node(LAST), snapshot);
     [LAST, 3, CONTROLLER].into_iter().for_each(|id| cluster.node(id).start());
     Tools::at(addresses).wait_until_in_sync(TOPIC, 2);
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     load.stop_and_check();
 }
 
@@ -99,7 +99,7 @@ fn a_reassignment_target_waits_for_its_restarting_source() {
         ..NewTopic::default()
     });
     let load = Load::start(addresses, LoadOptions::new(TOPIC, 1));
-    load.wait_for_acks(1000, PATIENCE);
+    load.wait_for_acks(1000, WAIT_TIMEOUT);
     let source = tools.leader(TOPIC, 0);
     let target = BROKERS.into_iter().find(|id| *id != source).expect("there are three brokers");
     let throttle = format!("--alter --broker {source} --add-config leader.replication.throttled.rate=1");
@@ -107,9 +107,9 @@ fn a_reassignment_target_waits_for_its_restarting_source() {
     let moves = [(raftsman_types::TopicPartition { topic: TOPIC.into(), partition: 0 }, Some(vec![target]))];
     tools.ask(async |client| client.alter_reassignments(&moves).await).expect("the move starts");
     tools.wait_for_partitions("the move to start", TOPIC, |partition| partition.replicas.len() == 2);
-    cluster.node(source).stop(PATIENCE);
+    cluster.node(source).stop(WAIT_TIMEOUT);
     cluster.node(source).start();
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     assert_eq!(tools.leader(TOPIC, 0), source);
     load.stop_and_check();
 }

@@ -7,7 +7,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
 use raftsman_testkit::{
-    Need, PATIENCE, RunningCommand, TemporaryCluster, execute, http, installed_clients, is_alive,
+    Need, RunningCommand, TemporaryCluster, WAIT_TIMEOUT, execute, http, installed_clients, is_alive,
     produce_consume_and_transact, raftsman_binary, repository, require, signal_process, wait_until,
 };
 use rustix::process::{Pid, Signal, getpgid, kill_process_group};
@@ -103,9 +103,9 @@ fn a_cluster_with_a_late_node_survives_a_kill_as_soon_as_it_is_ready() {
     let starting = std::thread::spawn(move || TemporaryCluster::start(&mut command));
     let read = |file: &str| fs::read_to_string(fs::read_dir(&home).ok()?.next()?.ok()?.path().join(file)).ok();
     let late = || read("node-3/raftsman.pid")?.trim().parse::<u32>().ok();
-    wait_until("node 3 to start", PATIENCE, || late().is_some());
+    wait_until("node 3 to start", WAIT_TIMEOUT, || late().is_some());
     signal_process(late().unwrap(), Signal::STOP);
-    wait_until("the other nodes to form the cluster", PATIENCE, || {
+    wait_until("the other nodes to form the cluster", WAIT_TIMEOUT, || {
         read("node-1/raftsman.log").is_some_and(|log| log.contains("INFO ready"))
     });
     signal_process(late().unwrap(), Signal::CONT);
@@ -160,7 +160,7 @@ fn nothing_is_left_after_a_kill_while_a_node_is_paused() {
                 cluster.process.stdin = None;
             }
         }
-        wait_until(&format!("all processes to exit with the {victim}"), PATIENCE, || {
+        wait_until(&format!("all processes to exit with the {victim}"), WAIT_TIMEOUT, || {
             !processes.iter().copied().any(is_alive)
         });
         assert!(is_empty(&home), "{victim}");
@@ -179,7 +179,7 @@ fn a_new_cluster_removes_only_abandoned_directories() {
     let group = getpgid(Pid::from_raw(process_ids(&killed.description)[0].cast_signed())).unwrap();
     kill_process_group(group, Signal::KILL).unwrap();
     signal_process(killed.process.id(), Signal::KILL);
-    wait_until("a new cluster to remove the directory", PATIENCE, || {
+    wait_until("a new cluster to remove the directory", WAIT_TIMEOUT, || {
         drop(TemporaryCluster::start(&mut command));
         !killed.directory().exists()
     });
@@ -203,9 +203,9 @@ fn a_command_gets_the_addresses_and_determines_the_exit_code() {
     }
     let words = ["cluster", "--temporary", "--nodes=1", "--", "sh", "-c", "echo started; exec sleep 600"];
     let mut command = RunningCommand::start(&words, |_| ());
-    command.wait_for("the command to start", PATIENCE, |printed| printed.contains("started").then_some(()));
+    command.wait_for("the command to start", WAIT_TIMEOUT, |printed| printed.contains("started").then_some(()));
     command.signal(Signal::TERM);
-    assert_eq!(command.wait(PATIENCE).code(), Some(143));
+    assert_eq!(command.wait(WAIT_TIMEOUT).code(), Some(143));
 }
 
 #[test]
@@ -215,15 +215,15 @@ fn a_command_receives_repeated_signals_and_does_not_outlive_a_kill() {
     for (last, code) in [(Signal::TERM, Some(5)), (Signal::KILL, None)] {
         let words = ["cluster", "--temporary", "--nodes=1", "--", "sh", "-c", script];
         let mut command = RunningCommand::start(&words, |_| ());
-        let shell: u32 = command.wait_for("the command", PATIENCE, |printed| printed.trim().parse().ok());
+        let shell: u32 = command.wait_for("the command", WAIT_TIMEOUT, |printed| printed.trim().parse().ok());
         command.signal(Signal::TERM);
-        command.wait_for("the first signal", PATIENCE, |printed| printed.contains("first").then_some(()));
+        command.wait_for("the first signal", WAIT_TIMEOUT, |printed| printed.contains("first").then_some(()));
         // Signals in quick succession count as one.
-        wait_until("the command to exit", PATIENCE, || {
+        wait_until("the command to exit", WAIT_TIMEOUT, || {
             command.signal(last);
             !is_alive(shell)
         });
-        assert_eq!(command.wait(PATIENCE).code(), code);
+        assert_eq!(command.wait(WAIT_TIMEOUT).code(), code);
     }
 }
 
@@ -290,7 +290,7 @@ fn a_cluster_waits_for_earlier_clusters_to_start() {
     for directory in &earlier {
         fs::write(directory.join(".started"), "").unwrap();
     }
-    wait_until("the cluster to start", PATIENCE, || waiting.is_finished());
+    wait_until("the cluster to start", WAIT_TIMEOUT, || waiting.is_finished());
     assert!(waiting.join().unwrap().directory().join(".started").exists());
 }
 

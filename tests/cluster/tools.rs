@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{Seek, Write};
 
 use raftsman_client::NewTopic;
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, RunningCommand, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, RunningCommand, WAIT_TIMEOUT, wait_until};
 use rustix::process::Signal;
 
 const ROUND_ROBIN: &str = "partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner";
@@ -32,7 +32,7 @@ fn start(cluster: &ProcessCluster, line: &str, input: &[u8]) -> RunningCommand {
 /// Whether a tool succeeds, and what it prints.
 fn run(cluster: &ProcessCluster, line: &str, input: &[u8]) -> (bool, String) {
     let mut tool = start(cluster, line, input);
-    (tool.wait(PATIENCE).success(), tool.output())
+    (tool.wait(WAIT_TIMEOUT).success(), tool.output())
 }
 
 #[track_caller]
@@ -51,13 +51,13 @@ fn console_consumers_follow_added_partitions_and_topics() {
         .map(|group| start(&cluster, &format!("{reading} --include grow-.* {group}"), b""));
     let mut expect = |line: &str| {
         for consumer in &mut consumers {
-            consumer.wait_for(line, PATIENCE, |said| said.contains(line).then_some(()));
+            consumer.wait_for(line, WAIT_TIMEOUT, |said| said.contains(line).then_some(()));
         }
     };
     succeed(&cluster, "kafka-console-producer --topic grow-a", b"first");
     expect("Partition:0\tfirst");
     succeed(&cluster, "kafka-topics --alter --topic grow-a --partitions 2", b"");
-    wait_until("two partitions", PATIENCE, || cluster.tools().describe("grow-a").is_ok_and(|all| all.len() == 2));
+    wait_until("two partitions", WAIT_TIMEOUT, || cluster.tools().describe("grow-a").is_ok_and(|all| all.len() == 2));
     succeed(
         &cluster,
         &format!("kafka-console-producer --topic grow-a --command-property {ROUND_ROBIN}"),
@@ -87,7 +87,7 @@ fn records_and_offsets_are_shown_as_asked() {
     let offsets =
         "kafka-console-consumer --topic __consumer_offsets --from-beginning --formatter OffsetsMessageFormatter";
     let commit = r#"{"key":{"type":1,"data":{"group":"g","topic":"t","partition":0}},"value":{"version":"#;
-    start(&cluster, offsets, b"").wait_for("the commit", PATIENCE, |said| said.contains(commit).then_some(()));
+    start(&cluster, offsets, b"").wait_for("the commit", WAIT_TIMEOUT, |said| said.contains(commit).then_some(()));
 
     let reset = "kafka-consumer-groups --group g --reset-offsets --execute --export --from-file /dev/stdin";
     assert!(succeed(&cluster, reset, b"Offsets of g\n\nt,0,1,checked\n").contains("t,0,1"));
@@ -98,7 +98,7 @@ fn records_and_offsets_are_shown_as_asked() {
 }
 
 #[test]
-fn health_logs_in_and_misses_a_controller_that_is_no_broker() {
+fn health_authenticates_and_misses_a_controller_that_is_no_broker() {
     const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=a password=b";
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::default());
     for (key, value) in [
@@ -109,7 +109,7 @@ fn health_logs_in_and_misses_a_controller_that_is_no_broker() {
     ] {
         cluster.node(1).set(key, value);
     }
-    let login = format!("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN};");
+    let auth = format!("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN};");
     for id in [2, 3] {
         let listeners = cluster.node(id).setting("listeners").expect("a node has listeners").to_owned();
         let own = listeners.split(',').find(|listener| listener.starts_with("CONTROLLER")).expect("one is for votes");
@@ -119,9 +119,9 @@ fn health_logs_in_and_misses_a_controller_that_is_no_broker() {
     }
     cluster.nodes.iter_mut().for_each(|node| node.start());
     let wait_for = |cluster: &ProcessCluster, is_well: bool, words: [&str; 2]| {
-        wait_until(words[0], PATIENCE, || {
+        wait_until(words[0], WAIT_TIMEOUT, || {
             let (has_succeeded, said) =
-                run(cluster, "health --timeout-ms 2000 --command-config /dev/stdin", login.as_bytes());
+                run(cluster, "health --timeout-ms 2000 --command-config /dev/stdin", auth.as_bytes());
             has_succeeded == is_well && words.iter().all(|word| said.contains(word))
         });
     };
@@ -129,7 +129,7 @@ fn health_logs_in_and_misses_a_controller_that_is_no_broker() {
     wait_for(&cluster, true, ["Warning: node 1 requires authentication", "listeners: CONTROLLER://"]);
     cluster.node(3).kill();
     wait_for(&cluster, false, ["Missing: 3 at ", "Of voters: 0"]);
-    succeed(&cluster, "health --server-only --command-config /dev/stdin", login.as_bytes());
+    succeed(&cluster, "health --server-only --command-config /dev/stdin", auth.as_bytes());
 }
 
 #[test]
@@ -138,9 +138,9 @@ fn a_leader_that_does_not_serve_is_named_and_so_is_what_it_leaves_behind() {
     cluster.add_broker();
     cluster.start_nodes();
     cluster.tools().create(&NewTopic { name: "t".to_owned(), assignments: vec![vec![2]], ..NewTopic::default() });
-    wait_until("all to be well", PATIENCE, || run(&cluster, "health", b"").1.contains("Partitions: 1\t"));
+    wait_until("all to be well", WAIT_TIMEOUT, || run(&cluster, "health", b"").1.contains("Partitions: 1\t"));
     cluster.node(2).signal(Signal::STOP);
-    wait_until("health to name the partition", PATIENCE, || {
+    wait_until("health to name the partition", WAIT_TIMEOUT, || {
         let (has_succeeded, said) = run(&cluster, "health --timeout-ms 1500", b"");
         !has_succeeded && said.contains("Not served: t-0 (")
     });

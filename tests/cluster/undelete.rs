@@ -10,7 +10,7 @@ use raftsman_client::{
 use raftsman_testkit::{ClusterOptions, ProcessCluster, Tools, wait_until};
 use raftsman_types::TopicPartition;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Writes records of this size, each with its number at the start.
 pub(super) fn write(tools: &Tools, topic: &str, numbers: std::ops::Range<i64>, bytes: usize) {
@@ -41,7 +41,7 @@ fn read(tools: &Tools, topic: &str, count: i64) -> Vec<(i64, String)> {
         let mut consumer =
             Consumer::new(client.clone(), ConsumerOptions { read_committed: true, ..Default::default() });
         consumer.assign(vec![(TopicPartition { topic: topic.into(), partition: 0 }, StartAt::Earliest)]).await?;
-        let (mut found, deadline) = (Vec::new(), tokio::time::Instant::now() + PATIENCE);
+        let (mut found, deadline) = (Vec::new(), tokio::time::Instant::now() + WAIT_TIMEOUT);
         while found.len() < count as usize && tokio::time::Instant::now() < deadline {
             for record in consumer.poll(Duration::from_secs(1)).await? {
                 let value = String::from_utf8_lossy(&record.value.unwrap_or_default()).trim_end().to_owned();
@@ -58,9 +58,9 @@ fn delete(cluster: &mut ProcessCluster, topic: &str, running: &[i32]) {
     cluster.tools().delete_topic(topic);
     for id in running {
         let data = cluster.node(*id).data();
-        wait_until("the folder is renamed", PATIENCE, || !data.join(format!("{topic}-0")).exists());
+        wait_until("the folder is renamed", WAIT_TIMEOUT, || !data.join(format!("{topic}-0")).exists());
     }
-    wait_until("the topic is listed", PATIENCE, || deleted(&cluster.tools()).contains(topic));
+    wait_until("the topic is listed", WAIT_TIMEOUT, || deleted(&cluster.tools()).contains(topic));
 }
 
 pub(super) fn deleted(tools: &Tools) -> String {
@@ -73,9 +73,9 @@ fn kept(data: &Path) -> Vec<PathBuf> {
 }
 
 fn remove_kept(cluster: &mut ProcessCluster, id: i32) {
-    let folders = kept(&cluster.node(id).data());
-    assert_eq!(folders.len(), 1);
-    std::fs::remove_dir_all(&folders[0]).expect("the folder can be removed");
+    let directories = kept(&cluster.node(id).data());
+    assert_eq!(directories.len(), 1);
+    std::fs::remove_dir_all(&directories[0]).expect("the folder can be removed");
 }
 
 #[test]
@@ -95,8 +95,8 @@ fn a_topic_comes_back_after_kills_beside_a_new_one_of_its_name() {
     cluster.start_nodes();
     tools.create_topic("orders", 1, 3);
     write(&tools, "orders", 0..5, 10);
-    let refused = tools.run("topics", &["undelete", "orders"]).expect_err("the name is in use");
-    assert!(refused.contains("--as"), "{refused}");
+    let rejected = tools.run("topics", &["undelete", "orders"]).expect_err("the name is in use");
+    assert!(rejected.contains("--as"), "{rejected}");
     assert_eq!(kept(&cluster.node(3).data()).len(), 1, "the broker that was down keeps its files, too");
     tools.run("topics", &["undelete", "orders", "--as", "old"]).expect("the topic comes back");
 
@@ -173,15 +173,15 @@ fn the_tool_says_so_when_the_files_are_gone() {
     cluster.node(1).kill();
     remove_kept(&mut cluster, 1);
     cluster.start_nodes();
-    wait_until("the loss is known", PATIENCE, || deleted(&tools).contains("gone in 1 of 1 partitions"));
-    let refused = tools.run("topics", &["undelete", "orders"]).expect_err("nobody has the files");
-    assert!(refused.contains("no broker has all records"), "{refused}");
+    wait_until("the loss is known", WAIT_TIMEOUT, || deleted(&tools).contains("gone in 1 of 1 partitions"));
+    let rejected = tools.run("topics", &["undelete", "orders"]).expect_err("nobody has the files");
+    assert!(rejected.contains("no broker has all records"), "{rejected}");
     assert_eq!(tools.run("kafka-topics", &["--list"]).expect("topics are listed").trim(), "");
 
     tools.create_topic("orders", 1, 1);
     delete(&mut cluster, "orders", &[1]);
-    let refused = tools.run("topics", &["undelete", "orders"]).expect_err("there are two");
-    assert!(refused.contains("--topic-id"), "{refused}");
+    let rejected = tools.run("topics", &["undelete", "orders"]).expect_err("there are two");
+    assert!(rejected.contains("--topic-id"), "{rejected}");
 }
 
 #[test]
@@ -192,9 +192,9 @@ fn the_files_go_when_the_time_is_over() {
     write(&tools, "orders", 0..10, 10);
     tools.delete_topic("orders");
     assert!(!data.join("orders-0").exists());
-    wait_until("the files are gone", PATIENCE, || kept(&data).is_empty());
-    let refused = tools.run("topics", &["undelete", "orders"]).expect_err("its time is over");
-    assert!(refused.contains("deleted.topic.retention.ms"), "{refused}");
+    wait_until("the files are gone", WAIT_TIMEOUT, || kept(&data).is_empty());
+    let rejected = tools.run("topics", &["undelete", "orders"]).expect_err("its time is over");
+    assert!(rejected.contains("deleted.topic.retention.ms"), "{rejected}");
 }
 
 #[test]
@@ -215,7 +215,7 @@ fn a_tiered_topic_comes_back_and_its_objects_go_once_it_cannot() {
     tools.run("kafka-topics", &create.split(' ').collect::<Vec<_>>()).expect("the topic is created");
     write(&tools, "orders", 0..30, 100_000);
     let first_segment = data.join("orders-0/00000000000000000000.log");
-    wait_until("the first records are only in the bucket", PATIENCE, || !first_segment.exists());
+    wait_until("the first records are only in the bucket", WAIT_TIMEOUT, || !first_segment.exists());
     delete(&mut cluster, "orders", &[1]);
     cluster.node(1).kill();
     cluster.node(1).set("deleted.topic.retention.ms", "0");
@@ -225,7 +225,7 @@ fn a_tiered_topic_comes_back_and_its_objects_go_once_it_cannot() {
 
     assert!(has_files(bucket.path()));
     tools.delete_topic("old");
-    wait_until("the bucket is empty", PATIENCE, || !has_files(bucket.path()));
+    wait_until("the bucket is empty", WAIT_TIMEOUT, || !has_files(bucket.path()));
     cluster.node(1).wait_for_line(&["removed a deleted topic from object storage"]);
 }
 

@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, QuorumDescription};
 use raftsman_testkit::{
-    ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, raftsman_binary, timed_out, wait_until_some,
+    ClusterOptions, ProcessCluster, ProcessNode, WAIT_TIMEOUT, raftsman_binary, timed_out, wait_until_some,
 };
 use raftsman_types::ErrorCode;
 use tokio::runtime::Runtime;
 
-use crate::cluster::wire::{answer, connect, frame, hangs_up, serves_good_clients};
+use crate::cluster::wire::{connect, frame, hangs_up, read_response, serves_good_clients};
 
 const METADATA: i16 = 3;
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -66,7 +66,7 @@ async fn describe_both(client: &Client) -> ClusterDescription {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, asking).await.expect("both name the same active controller")
+    tokio::time::timeout(WAIT_TIMEOUT, asking).await.expect("both name the same active controller")
 }
 
 /// Lets node 1 form a cluster alone, which the others join without a vote.
@@ -87,7 +87,7 @@ fn controllers_are_added_and_removed_while_records_flow() {
     let tools = cluster.tools();
     tools.create_topic("orders", 3, 3);
     let load = cluster.load("orders", 3);
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     let controllers = cluster.nodes.iter().map(controller).collect::<Vec<_>>();
     let brokers = cluster.bootstrap_servers();
 
@@ -100,16 +100,16 @@ fn controllers_are_added_and_removed_while_records_flow() {
         };
         let printed = quorum_tool(&[servers[0], servers[1], "--command-config", &file, "add-controller"]);
         assert!(printed.starts_with(&format!("Added controller {} ", node.id)), "{printed}");
-        load.wait_for_acks(50, PATIENCE);
+        load.wait_for_acks(50, WAIT_TIMEOUT);
     }
     // Remove the active controller from the quorum, then stop its node.
     quorum_tool(&["--bootstrap-controller", &controllers[1], "remove-controller", "--controller-id", "1"]);
-    load.wait_for_acks(50, PATIENCE);
-    cluster.nodes[0].stop(PATIENCE);
-    load.wait_for_acks(50, PATIENCE);
+    load.wait_for_acks(50, WAIT_TIMEOUT);
+    cluster.nodes[0].stop(WAIT_TIMEOUT);
+    load.wait_for_acks(50, WAIT_TIMEOUT);
 
     let runtime = Runtime::new().expect("a runtime can be made");
-    let quorum = wait_until_some("the others to have a controller", PATIENCE, || {
+    let quorum = wait_until_some("the others to have a controller", WAIT_TIMEOUT, || {
         runtime.block_on(describe(&controllers[1..].join(","))).ok().filter(|quorum| quorum.leader_id > 1)
     });
     let mut voters: Vec<i32> = quorum.voters.iter().map(|voter| voter.node_id).collect();
@@ -119,7 +119,7 @@ fn controllers_are_added_and_removed_while_records_flow() {
 }
 
 #[test]
-fn controllers_answer_what_concerns_the_cluster_and_nothing_else() {
+fn controllers_serve_only_cluster_requests() {
     let mut cluster = ProcessCluster::start(&ClusterOptions { nodes: 2, ..ClusterOptions::default() });
     let controllers: Vec<String> = cluster.nodes.iter().map(controller).collect();
     let runtime = Runtime::new().expect("a runtime can be made");
@@ -131,8 +131,8 @@ fn controllers_answer_what_concerns_the_cluster_and_nothing_else() {
             let listed: Vec<String> =
                 described.brokers.iter().map(|node| format!("{}:{}", node.host, node.port)).collect();
             assert_eq!(listed, controllers);
-            let refused = client.describe_topics(None).await.expect_err("they know no topics");
-            assert_eq!(refused.code(), Some(ErrorCode::UnsupportedEndpointType), "{refused}");
+            let rejected = client.describe_topics(None).await.expect_err("they know no topics");
+            assert_eq!(rejected.code(), Some(ErrorCode::UnsupportedEndpointType), "{rejected}");
         }
         let at_a_broker =
             Client::connect(&cluster.bootstrap_servers(), options(true)).await.expect_err("no controller");
@@ -151,7 +151,7 @@ fn controllers_answer_what_concerns_the_cluster_and_nothing_else() {
     slow.write_all(&request[..2]).expect("the controller waits");
     std::thread::sleep(Duration::from_millis(20));
     slow.write_all(&request[2..]).expect("the controller waits");
-    assert!(answer(&mut slow).is_some_and(|body| body.starts_with(&7i32.to_be_bytes())));
+    assert!(read_response(&mut slow).is_some_and(|body| body.starts_with(&7i32.to_be_bytes())));
     for garbage in [&b"GET / HTTP/1.1\r\n\r\n"[..], &[0xff; 64], &[0, 0, 0, 1, 9]] {
         let mut client = connect(address);
         client.write_all(garbage).expect("the controller takes bytes");
@@ -172,7 +172,7 @@ fn the_settings_of_a_standby_controller_can_be_changed() {
         node.start();
     }
     for node in &cluster.nodes {
-        wait_until_some("the controller to accept a setting", PATIENCE, || {
+        wait_until_some("the controller to accept a setting", WAIT_TIMEOUT, || {
             let mut command = Command::new(raftsman_binary());
             command.args(["kafka-configs", "--bootstrap-controller", &controller(node), "--alter", "--broker"]);
             command.args([&node.id.to_string(), "--add-config", "max.connections=500"]);

@@ -2,7 +2,7 @@
 //! replicas must not lead.
 
 use raftsman_client::PartitionMetadata;
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, Tools, wait_until, wait_until_some};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, Tools, WAIT_TIMEOUT, wait_until, wait_until_some};
 
 use crate::cluster::bad_start::last_line;
 
@@ -12,7 +12,7 @@ fn each_node_can_lose_its_disk_twice() {
     let tools = cluster.tools();
     tools.create_topic("orders", 3, 3);
     let load = cluster.load("orders", 3);
-    load.wait_for_acks(300, PATIENCE);
+    load.wait_for_acks(300, WAIT_TIMEOUT);
     // After the first round, every node has the earlier records only from the other nodes.
     for _ in 0..2 {
         for index in 0..3 {
@@ -23,11 +23,11 @@ fn each_node_can_lose_its_disk_twice() {
             node.start();
             // The next node must not be lost before this one votes again, because then two of three
             // would be lost.
-            wait_until("the node to vote", PATIENCE, || {
+            wait_until("the node to vote", WAIT_TIMEOUT, || {
                 cluster.nodes[index].lines_with(&["this controller votes"]).len() > votes
             });
             tools.wait_until_in_sync("orders", 3);
-            load.wait_for_acks(100, PATIENCE);
+            load.wait_for_acks(100, WAIT_TIMEOUT);
         }
     }
     load.stop_and_check();
@@ -56,14 +56,14 @@ fn a_replica_that_lost_its_data_does_not_lead() {
     let tools = Tools::at(addresses.join(","));
     tools.create_topic("orders", 2, 2);
     let load = raftsman_testkit::Load::start(addresses.join(","), raftsman_testkit::LoadOptions::new("orders", 2));
-    load.wait_for_acks(200, PATIENCE);
+    load.wait_for_acks(200, WAIT_TIMEOUT);
     tools.wait_until_in_sync("orders", 2);
     cluster.kill_all_at_once();
     cluster.nodes[1].wipe();
     cluster.nodes[0].start();
     cluster.nodes[1].start();
     let alone = Tools::at(addresses[0].clone());
-    wait_until("the emptied broker to be back", PATIENCE, || {
+    wait_until("the emptied broker to be back", WAIT_TIMEOUT, || {
         // The controller may register this broker before it has fenced the other one, which led.
         let is_led_by_nobody = |p: &PartitionMetadata| !p.isr.contains(&2) && p.leader.is_none();
         alone.describe("orders").is_ok_and(|all| all.len() == 2 && all.iter().all(is_led_by_nobody))
@@ -73,7 +73,7 @@ fn a_replica_that_lost_its_data_does_not_lead() {
     }
     cluster.nodes[2].start();
     tools.wait_until_in_sync("orders", 2);
-    load.wait_for_acks(200, PATIENCE);
+    load.wait_for_acks(200, WAIT_TIMEOUT);
     load.stop_and_check();
 }
 
@@ -83,11 +83,11 @@ fn two_of_three_controllers_without_data_form_no_cluster_until_one_is_restored()
     let tools = cluster.tools();
     tools.create_topic("orders", 3, 3);
     let load = cluster.load("orders", 3);
-    load.wait_for_acks(300, PATIENCE);
+    load.wait_for_acks(300, WAIT_TIMEOUT);
     // A leader that is cut off still says that it leads, so node 3 must not be the active
     // controller.
     let active = loop {
-        match wait_until_some("an active controller", PATIENCE, || tools.active_controller().ok()) {
+        match wait_until_some("an active controller", WAIT_TIMEOUT, || tools.active_controller().ok()) {
             3 => {
                 cluster.kill_and_wait_until_missed(cluster.nodes[2].id, "orders");
                 cluster.nodes[2].start();
@@ -126,7 +126,7 @@ fn two_of_three_controllers_without_data_form_no_cluster_until_one_is_restored()
     std::fs::rename(backup, at).expect("a directory can be renamed");
     cluster.nodes[0].start();
     tools.wait_until_in_sync("orders", 3);
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     load.stop_and_check();
 }
 
@@ -136,7 +136,7 @@ fn lost_metadata_logs_are_not_replaced_by_an_empty_one() {
     let tools = cluster.tools();
     tools.create_topic("orders", 3, 3);
     let load = cluster.load("orders", 3);
-    load.wait_for_acks(300, PATIENCE);
+    load.wait_for_acks(300, WAIT_TIMEOUT);
     cluster.kill_all_at_once();
     for node in &cluster.nodes[..2] {
         std::fs::remove_dir_all(node.data().join("__cluster_metadata-0")).expect("the log can be removed");
@@ -159,9 +159,9 @@ fn lost_metadata_logs_are_not_replaced_by_an_empty_one() {
     let mut single = ProcessCluster::start(&ClusterOptions { nodes: 1, ..Default::default() });
     single.tools().create_topic("orders", 1, 1);
     let node = &mut single.nodes[0];
-    node.stop(PATIENCE);
+    node.stop(WAIT_TIMEOUT);
     std::fs::remove_dir_all(node.data().join("__cluster_metadata-0")).expect("the log can be removed");
-    let line = last_line(&node.start_in_vain());
+    let line = last_line(&node.start_expecting_failure());
     assert!(line.contains("orders-0") && line.contains("__cluster_metadata-0") && line.contains("backup"), "{line}");
     assert!(node.data().join("orders-0").is_dir());
 }
@@ -173,7 +173,7 @@ fn a_node_of_the_old_cluster_keeps_its_data_if_the_others_have_formed_a_new_one(
     tools.create_topic("orders", 1, 3);
     // A new partition's replicas are in sync before they have their files.
     let segment = cluster.nodes[2].data().join("orders-0/00000000000000000000.log");
-    wait_until("node 3 to have its replica", PATIENCE, || segment.is_file());
+    wait_until("node 3 to have its replica", WAIT_TIMEOUT, || segment.is_file());
     cluster.kill_all_at_once();
     for node in &mut cluster.nodes[..2] {
         node.wipe();
@@ -181,7 +181,7 @@ fn a_node_of_the_old_cluster_keeps_its_data_if_the_others_have_formed_a_new_one(
     }
     // Without any data these two cannot be distinguished from new nodes, and they are a majority.
     tools.create_topic("of-the-new-cluster", 1, 2);
-    let line = last_line(&cluster.nodes[2].start_in_vain());
+    let line = last_line(&cluster.nodes[2].start_expecting_failure());
     assert!(line.contains("belongs to cluster") && line.contains("check controller.quorum.voters"), "{line}");
     assert!(segment.is_file());
 }
@@ -199,7 +199,7 @@ fn losing_one_of_several_disks_affects_only_the_replicas_on_it() {
     let tools = cluster.tools();
     tools.create_topic("orders", PARTITIONS as usize, 3);
     let load = cluster.load("orders", PARTITIONS);
-    load.wait_for_acks(300, PATIENCE);
+    load.wait_for_acks(300, WAIT_TIMEOUT);
     tools.wait_until_in_sync("orders", 3);
     let on = |cluster: &ProcessCluster, index: usize, disk: &str| -> usize {
         let place = cluster.nodes[index].directory().join(disk);
@@ -216,7 +216,7 @@ fn losing_one_of_several_disks_affects_only_the_replicas_on_it() {
         std::fs::remove_dir_all(disk).expect("the disk can be lost");
         cluster.nodes[index].start();
         tools.wait_until_in_sync("orders", 3);
-        load.wait_for_acks(100, PATIENCE);
+        load.wait_for_acks(100, WAIT_TIMEOUT);
         assert_eq!(on(&cluster, index, "a") + on(&cluster, index, "b"), PARTITIONS as usize);
     }
     load.stop_and_check();

@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use raftsman_testkit::{PATIENCE, timed_out};
+use raftsman_testkit::{WAIT_TIMEOUT, timed_out};
 
 /// The read timeout.
 const SILENCE: Duration = Duration::from_secs(30);
@@ -39,7 +39,7 @@ fn in_time<T>(read: io::Result<T>, stream: &TcpStream, what: &str) -> io::Result
 }
 
 /// Reads a response, without its length. `None` if the server closes the connection.
-pub fn answer(stream: &mut TcpStream) -> Option<Vec<u8>> {
+pub fn read_response(stream: &mut TcpStream) -> Option<Vec<u8>> {
     let mut length = [0; 4];
     in_time(stream.read_exact(&mut length), stream, "an answer").ok()?;
     let mut body = vec![0; i32::from_be_bytes(length) as usize];
@@ -60,7 +60,7 @@ pub fn hangs_up(stream: &mut TcpStream) -> bool {
 pub fn serves_good_clients(address: SocketAddr) -> bool {
     const API_VERSIONS: i16 = 18;
     let Ok(mut stream) = TcpStream::connect(address) else { return false };
-    stream.set_read_timeout(Some(PATIENCE)).expect("a read timeout can be set");
+    stream.set_read_timeout(Some(WAIT_TIMEOUT)).expect("a read timeout can be set");
     stream.write_all(&frame(API_VERSIONS, 0, 77, &[])).is_ok()
-        && answer(&mut stream).is_some_and(|body| body.starts_with(&77i32.to_be_bytes()) && body.len() > 50)
+        && read_response(&mut stream).is_some_and(|body| body.starts_with(&77i32.to_be_bytes()) && body.len() > 50)
 }

@@ -4,10 +4,12 @@ use std::io::Write;
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Acks, ProducerOptions};
-use raftsman_testkit::{ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster, ProcessNode, Tools, wait_until};
+use raftsman_testkit::{
+    ClusterOptions, Load, LoadOptions, ProcessCluster, ProcessNode, Tools, WAIT_TIMEOUT, wait_until,
+};
 use rustix::process::Signal;
 
-use crate::cluster::wire::{answer, connect, frame};
+use crate::cluster::wire::{connect, frame, read_response};
 
 /// A broker that gets no CPU for so long is replaced as a leader, and its unconfirmed records are
 /// lost.
@@ -58,20 +60,20 @@ fn brokers_accept_records_while_all_controllers_are_down() {
         tools.wait_until_in_sync(topic, replicas);
         write(&brokers, topic, acks)
     });
-    loads.iter().for_each(|load| load.wait_for_acks(100, PATIENCE));
+    loads.iter().for_each(|load| load.wait_for_acks(100, WAIT_TIMEOUT));
 
     cluster.nodes[0].kill();
     let has_noticed = |node: &ProcessNode| !node.lines_with(NO_CONTACT).is_empty();
-    wait_until("all brokers to miss their controller", PATIENCE, || cluster.nodes[1..].iter().all(has_noticed));
+    wait_until("all brokers to miss their controller", WAIT_TIMEOUT, || cluster.nodes[1..].iter().all(has_noticed));
     let began = Instant::now();
     while began.elapsed() < 3 * SESSION {
-        loads.iter().for_each(|load| load.wait_for_acks(100, PATIENCE));
+        loads.iter().for_each(|load| load.wait_for_acks(100, WAIT_TIMEOUT));
     }
 
     cluster.nodes[0].start();
     tools.create_topic("later", 1, 3);
     for load in loads {
-        load.wait_for_acks(100, PATIENCE);
+        load.wait_for_acks(100, WAIT_TIMEOUT);
         load.stop_and_check();
     }
 }
@@ -83,7 +85,7 @@ fn offsets_error(node: &ProcessNode) -> i16 {
     let all_topics = (-1i32).to_be_bytes();
     let mut client = connect(node.client_address);
     client.write_all(&frame(9, 3, 1, &[&group[..], &all_topics].concat())).expect("the broker takes requests");
-    let body = answer(&mut client).expect("an answer");
+    let body = read_response(&mut client).expect("an answer");
     i16::from_be_bytes(body[body.len() - 2..].try_into().expect("two bytes"))
 }
 
@@ -95,11 +97,11 @@ fn a_node_that_was_suspended_still_coordinates_its_groups() {
     let settings = vec![("broker.session.timeout.ms".to_owned(), "2000".to_owned())];
     let mut cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, settings, ..ClusterOptions::default() });
     let node = &mut cluster.nodes[0];
-    wait_until("the group to have a coordinator", PATIENCE, || {
+    wait_until("the group to have a coordinator", WAIT_TIMEOUT, || {
         let mut client = connect(node.client_address);
         let group = [&6i16.to_be_bytes(), &b"orders"[..]].concat();
         client.write_all(&frame(FIND_COORDINATOR, 0, 1, &group)).expect("the broker takes requests");
-        answer(&mut client).is_some() && offsets_error(node) == 0
+        read_response(&mut client).is_some() && offsets_error(node) == 0
     });
     for _ in 0..2 {
         node.signal(Signal::STOP);

@@ -10,7 +10,7 @@ use raftsman_testkit::{timed_out, wait_until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A browser with one page.
 pub struct Browser {
@@ -38,11 +38,11 @@ impl Browser {
         command.arg(format!("--user-data-dir={}", profile.path().display()));
         let mut process =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("the browser can be started");
-        let answers = BufReader::new(process.stdout.take().expect("its output is piped"));
+        let responses = BufReader::new(process.stdout.take().expect("its output is piped"));
         let (sender, messages) = mpsc::channel();
         std::thread::spawn(move || {
             let parse = |message: Vec<u8>| serde_json::from_slice::<Value>(&message).ok();
-            let all = answers.split(0).map_while(Result::ok).filter_map(parse);
+            let all = responses.split(0).map_while(Result::ok).filter_map(parse);
             all.map(|message| sender.send(message)).take_while(Result::is_ok).for_each(drop);
         });
         let requests = process.stdin.take();
@@ -72,8 +72,10 @@ impl Browser {
         let pipe = self.requests.as_mut().expect("the browser runs");
         pipe.write_all(format!("{request}\0").as_bytes()).expect("the browser reads its commands");
         loop {
-            let message =
-                self.messages.recv_timeout(PATIENCE).unwrap_or_else(|_| panic!("{}", timed_out(method, PATIENCE)));
+            let message = self
+                .messages
+                .recv_timeout(WAIT_TIMEOUT)
+                .unwrap_or_else(|_| panic!("{}", timed_out(method, WAIT_TIMEOUT)));
             if message["id"] == self.sent {
                 assert!(message["error"].is_null(), "{method}: {}", message["error"]);
                 return message["result"].clone();
@@ -102,9 +104,9 @@ impl Browser {
     /// The expression throws.
     pub fn evaluate(&mut self, expression: &str) -> Value {
         let params = json!({ "expression": expression, "awaitPromise": true, "returnByValue": true });
-        let answer = self.call("Runtime.evaluate", params);
-        assert!(answer["exceptionDetails"].is_null(), "{expression}: {}", answer["exceptionDetails"]);
-        answer["result"]["value"].clone()
+        let response = self.call("Runtime.evaluate", params);
+        assert!(response["exceptionDetails"].is_null(), "{expression}: {}", response["exceptionDetails"]);
+        response["result"]["value"].clone()
     }
 
     /// Waits until the page's text has these words.
@@ -120,7 +122,7 @@ impl Browser {
     /// # Panics
     /// That takes longer than a minute.
     pub fn wait_until(&mut self, expression: &str) {
-        wait_until(expression, PATIENCE, || self.evaluate(expression) == json!(true));
+        wait_until(expression, WAIT_TIMEOUT, || self.evaluate(expression) == json!(true));
     }
 
     /// Clicks on the first element that has exactly this text or label.
@@ -133,8 +135,10 @@ impl Browser {
         self.wait_until("document.readyState === 'complete'");
         self.click(text);
         loop {
-            let message =
-                self.messages.recv_timeout(PATIENCE).unwrap_or_else(|_| panic!("{}", timed_out(text, PATIENCE)));
+            let message = self
+                .messages
+                .recv_timeout(WAIT_TIMEOUT)
+                .unwrap_or_else(|_| panic!("{}", timed_out(text, WAIT_TIMEOUT)));
             if message["method"] == "Page.loadEventFired" {
                 return;
             }

@@ -35,7 +35,7 @@ fn confluents_serializers_write_and_read_all_three_formats() {
     let mut script = python("confluent_schemas.py");
     script.args([registry.cluster.bootstrap_servers(), registry.url(1), registry.url(2)]);
     let printed = succeed(script);
-    let (refusal, subjects) = printed.trim().rsplit_once('\n').unwrap();
-    assert!(refusal.starts_with("409 ") && refusal.contains("count"), "{refusal}");
+    let (rejection, subjects) = printed.trim().rsplit_once('\n').unwrap();
+    assert!(rejection.starts_with("409 ") && rejection.contains("count"), "{rejection}");
     assert_eq!(subjects, "avro-value guid-value item.proto json-value protobuf-value");
 }

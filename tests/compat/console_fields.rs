@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_client::{ProducerRecord, ReadRequest};
-use raftsman_testkit::{Need, PATIENCE, ProcessCluster, require, wait_until, wait_until_some};
+use raftsman_testkit::{Need, ProcessCluster, WAIT_TIMEOUT, require, wait_until, wait_until_some};
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
@@ -24,7 +24,9 @@ fn export(browser: &mut Browser, topic: &str, format: &str) -> String {
     browser.click("Download");
     browser.wait_until(NO_DIALOG);
     let file = downloads.path().join(format!("{topic}.{format}"));
-    wait_until_some("the download", PATIENCE, || std::fs::read_to_string(&file).ok().filter(|text| !text.is_empty()))
+    wait_until_some("the download", WAIT_TIMEOUT, || {
+        std::fs::read_to_string(&file).ok().filter(|text| !text.is_empty())
+    })
 }
 
 /// Resends the open record, after replacing a text in its value.
@@ -63,7 +65,7 @@ pub fn exports_and_resends_exactly(cluster: &ProcessCluster, runtime: &Runtime, 
     resend(browser, "invoices", None);
     let at = TopicPartition { topic: "invoices".into(), partition: 0 };
     let request = ReadRequest { from: 0, max_bytes: 1, max_wait: Duration::ZERO, read_committed: false };
-    let copy = wait_until_some("the copy", PATIENCE, || {
+    let copy = wait_until_some("the copy", WAIT_TIMEOUT, || {
         cluster.tools().ask(async |client| client.read_records(&at, request).await).ok()?.records.pop()
     });
     assert_eq!(
@@ -99,7 +101,7 @@ fn a_browser_finds_exports_and_resends_one_of_100_000_change_records() {
         browser.click(button);
     }
     browser.type_into("Filter by fields", "after.total = 612.5");
-    wait_until("the search to end", 10 * PATIENCE, || {
+    wait_until("the search to end", 10 * WAIT_TIMEOUT, || {
         // A search pauses after a minute.
         browser.evaluate(
             "[...document.querySelectorAll('button')].find(it => /further|more/.test(it.innerText))?.click()",

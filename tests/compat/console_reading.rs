@@ -8,7 +8,7 @@ use raftsman_client::{
     Client, ClientOptions, NewTopic, Producer, ProducerOptions, ProducerRecord, ReadRequest, TransactionOptions,
     TransactionalProducer,
 };
-use raftsman_testkit::{PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{ProcessCluster, WAIT_TIMEOUT, wait_until};
 use raftsman_types::TopicPartition;
 use serde_json::json;
 use tokio::runtime::Runtime;
@@ -99,7 +99,7 @@ pub fn reads_records_without_schemas(cluster: &ProcessCluster, runtime: &Runtime
     show(browser, "/topics/odd?record=0:4", &["4,194,311 bytes in all"]);
     browser.click("Save");
     let file = downloads.path().join("odd-0-4-value");
-    wait_until("the whole value to be saved", PATIENCE, || fs::read(&file).is_ok_and(|saved| saved == large));
+    wait_until("the whole value to be saved", WAIT_TIMEOUT, || fs::read(&file).is_ok_and(|saved| saved == large));
     browser.evaluate("void (navigator.clipboard.writeText = async text => { window.copied = text })");
     browser.click("Copy");
     browser.wait_until(&format!("window.copied?.length === {}", large.len()));
@@ -123,7 +123,7 @@ pub fn tells_what_became_of_transactions(cluster: &ProcessCluster, runtime: &Run
     let at = TopicPartition { topic: "payments".into(), partition: 0 };
     let request = ReadRequest { from: 0, max_bytes: 1, max_wait: Duration::ZERO, read_committed: true };
     let stable_end = || cluster.tools().ask(async |client| client.read_records(&at, request).await).map(|it| it.end);
-    wait_until("the transaction's marker", PATIENCE, || stable_end().is_ok_and(|end| end == 3));
+    wait_until("the transaction's marker", WAIT_TIMEOUT, || stable_end().is_ok_and(|end| end == 3));
     show(browser, "/topics/payments?record=0:1", &["Its transaction was aborted"]);
     show(browser, "/topics/payments?isolation=uncommitted", &["That is all: 2 records"]);
     assert_eq!(text(browser, ".rows li:has(.tag) .value").replace('\n', ""), "abortedwithdrawn");

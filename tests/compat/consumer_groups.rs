@@ -7,7 +7,7 @@ use raftsman_testkit::{Need, require, wait_until_some};
 use crate::compat::clients::python;
 use crate::compat::lost_node::{RECORDS, start_cluster};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Members of the new protocol (KIP-848) are stored with their partitions. When their coordinator
 /// is killed, the next one goes on with them, and no partition moves.
@@ -24,7 +24,7 @@ fn members_keep_their_partitions_when_the_coordinator_is_killed() {
     let ready = output.lines().next();
     assert!(matches!(ready, Some(Ok(line)) if line == "ready"), "the members did not get all partitions");
 
-    let described = wait_until_some("a stable group", PATIENCE, || {
+    let described = wait_until_some("a stable group", WAIT_TIMEOUT, || {
         let state = ["--describe", "--group", "readers", "--state"];
         cluster.tools().run("kafka-consumer-groups", &state).ok().filter(|described| described.contains("Stable"))
     });

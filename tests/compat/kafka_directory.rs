@@ -12,7 +12,7 @@ use raftsman_records::split_batches;
 use raftsman_replica::{
     BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult, ReplicaConfig, ReplicaManager,
 };
-use raftsman_testkit::{Need, PATIENCE, require, wait_until};
+use raftsman_testkit::{Need, WAIT_TIMEOUT, require, wait_until};
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition, TopicPartition, WallTime};
 use serde_json::{Value, json};
 
@@ -109,9 +109,9 @@ impl KafkaDirectory {
     }
 
     fn has_preallocated_indexes(&self) -> bool {
-        let folder = self.directory.join("orders-0");
+        let directory = self.directory.join("orders-0");
         let length = |file: PathBuf| std::fs::metadata(file).expect("the file is there").len();
-        files(&folder, &["index"]).into_iter().any(|file| length(file) == PREALLOCATED_INDEX_BYTES)
+        files(&directory, &["index"]).into_iter().any(|file| length(file) == PREALLOCATED_INDEX_BYTES)
     }
 
     /// The offset of a topic's partition in one of Kafka's checkpoint files.
@@ -132,7 +132,7 @@ fn wait_for_kafkas_housekeeping(data: &Path) {
         let segments = files(&data.join(format!("{topic}-0")), &["log"]);
         segments.last().and_then(|file| file.file_stem()?.to_str()?.parse::<Offset>().ok())
     };
-    wait_until("Kafka to clean and to delete", PATIENCE, || {
+    wait_until("Kafka to clean and to delete", WAIT_TIMEOUT, || {
         let cleaned = checkpointed(data, "cleaner-offset-checkpoint", "compacted");
         let is_cleaned = cleaned.is_some_and(|offset| offset > 0) && cleaned == newest_base("compacted");
         let start = checkpointed(data, "log-start-offset-checkpoint", "shortened");
@@ -210,9 +210,9 @@ fn opened(directory: &LogDirectory, partition: &PartitionDirectory, is_clean: bo
 }
 
 /// The content of all segments by file name.
-fn segments(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+fn segments(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let name = |file: &Path| PathBuf::from(file.file_name().expect("a file has a name"));
-    files(folder, &["log"]).iter().map(|file| (name(file), std::fs::read(file).expect("it can be read"))).collect()
+    files(directory, &["log"]).iter().map(|file| (name(file), std::fs::read(file).expect("it can be read"))).collect()
 }
 
 /// Checks that leader epochs start at the offsets in Kafka's checkpoint, and that they match the
@@ -315,7 +315,7 @@ fn replicas_are_where_kafka_left_them(left: &KafkaDirectory) {
     let manager =
         ReplicaManager::open(ReplicaConfig::new(BrokerId(1)), vec![directory], link, runtime.handle().clone());
     let manager = manager.expect("Kafka's directory opens");
-    assert_eq!((manager.damaged(), manager.partitions().len()), (Vec::new(), found.len()));
+    assert_eq!((manager.corrupt(), manager.partitions().len()), (Vec::new(), found.len()));
     for partition in &found {
         let topic_id = partition.topic_id.expect("Kafka's partition.metadata is read");
         let at = TopicIdPartition { topic_id, partition: partition.partition };
@@ -343,8 +343,8 @@ fn both_tools_show_the_same(left: &KafkaDirectory) {
     agree(&files(&left.directory.join("__transaction_state-0"), &["log"]), &["--transaction-log-decoder"]);
     agree(&files(&left.directory.join("__consumer_offsets-0"), &["log"]), &["--offsets-decoder"]);
     for topic in TOPICS {
-        let folder = left.directory.join(format!("{topic}-0"));
-        agree(&files(&folder, KINDS), &["--print-data-log"]);
-        agree(&files(&folder, &["index", "timeindex"]), &["--index-sanity-check"]);
+        let directory = left.directory.join(format!("{topic}-0"));
+        agree(&files(&directory, KINDS), &["--print-data-log"]);
+        agree(&files(&directory, &["index", "timeindex"]), &["--index-sanity-check"]);
     }
 }

@@ -29,7 +29,7 @@ fn kafka_python_describes_a_cluster() {
     let cluster = start_cluster();
     let mut describe = python("kafka_python_describe.py");
     describe.args([&cluster.bootstrap_servers(), "orders"]);
-    let answers = succeed(describe);
+    let responses = succeed(describe);
     for part in [
         "'topic_name': '__cluster_metadata'",
         "'topic': ['orders']",
@@ -39,6 +39,6 @@ fn kafka_python_describes_a_cluster() {
         "acls: disabled",
         "release: (4, 3)",
     ] {
-        assert!(answers.contains(part), "{part} is missing:\n{answers}");
+        assert!(responses.contains(part), "{part} is missing:\n{responses}");
     }
 }

@@ -10,7 +10,7 @@ use crate::compat::lost_node::start_cluster;
 /// Kafka's tool and ours must print the same for the same cluster.
 #[test]
 #[ignore = "needs Java"]
-fn kafkas_log_dirs_tool_gets_a_full_answer() {
+fn kafkas_log_dirs_tool_gets_a_full_response() {
     require(&[Need::KafkaTools]);
     let cluster = start_cluster();
     cluster.tools().create_topic("orders", 2, 3);

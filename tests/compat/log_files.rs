@@ -10,7 +10,7 @@ use crate::compat::clients::{python, succeed};
 use crate::compat::dump_tools::{agree, fail_alike};
 use crate::compat::real_kafka::RealKafka;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 #[ignore = "needs Python and Java"]
@@ -24,20 +24,20 @@ fn kafkas_log_opens_here_and_both_dump_tools_agree_on_all_files() {
     let theirs = kafka.stop();
 
     let ours = take_over(&theirs, &written);
-    let damaged = directory.path().join("damaged");
-    damage(&ours.join("own-0"), &damaged);
+    let corrupt = directory.path().join("damaged");
+    corruption(&ours.join("own-0"), &corrupt);
 
-    let mut folders = vec![theirs.join("orders-0"), theirs.join("__consumer_offsets-0")];
-    folders.extend(["orders-0", "own-0", "__consumer_offsets-0"].map(|name| ours.join(name)));
-    let undamaged: Vec<PathBuf> = folders.iter().flat_map(|folder| files(folder, KINDS)).collect();
-    let complaints = agree(&undamaged, &[]);
+    let mut directories = vec![theirs.join("orders-0"), theirs.join("__consumer_offsets-0")];
+    directories.extend(["orders-0", "own-0", "__consumer_offsets-0"].map(|name| ours.join(name)));
+    let intact: Vec<PathBuf> = directories.iter().flat_map(|dir| files(dir, KINDS)).collect();
+    let complaints = agree(&intact, &[]);
     assert_eq!(complaints, Vec::<String>::new(), "Kafka's tool must not complain about undamaged files");
-    agree(&undamaged, &["--index-sanity-check"]);
-    let indexes: Vec<PathBuf> = undamaged.iter().filter(|file| is_of(file, &["index", "timeindex"])).cloned().collect();
+    agree(&intact, &["--index-sanity-check"]);
+    let indexes: Vec<PathBuf> = intact.iter().filter(|file| is_of(file, &["index", "timeindex"])).cloned().collect();
     agree(&indexes, &["--verify-index-only"]);
     agree(&indexes, &["--max-message-size", "200000"]);
     fail_alike(&indexes, &["--max-message-size", "50"]);
-    let logs: Vec<PathBuf> = undamaged.iter().filter(|file| is_of(file, &["log"])).cloned().collect();
+    let logs: Vec<PathBuf> = intact.iter().filter(|file| is_of(file, &["log"])).cloned().collect();
     agree(&logs, &["--print-data-log"]);
     agree(&logs, &["--deep-iteration"]);
     agree(&logs, &["--deep-iteration", "--skip-record-metadata"]);
@@ -49,11 +49,11 @@ fn kafkas_log_opens_here_and_both_dump_tools_agree_on_all_files() {
         logs.iter().filter(|file| file.to_string_lossy().contains("__consumer")).cloned().collect();
     agree(&offsets, &["--offsets-decoder", "--skip-record-metadata"]);
     agree(&files(&theirs.join("__transaction_state-0"), KINDS), &["--transaction-log-decoder"]);
-    agree(&files(&damaged, &["index", "timeindex"]), &["--verify-index-only"]);
-    let complaints = agree(&files(&damaged, KINDS), &[]);
+    agree(&files(&corrupt, &["index", "timeindex"]), &["--verify-index-only"]);
+    let complaints = agree(&files(&corrupt, KINDS), &[]);
     assert!(complaints.iter().any(|line| line.contains("Mismatches in")), "{complaints:?}");
     // Both tools stop at a batch whose length is invalid.
-    agree(&files(&damaged.join("fatal"), &["log"]), &[]);
+    agree(&files(&corrupt.join("fatal"), &["log"]), &[]);
 }
 
 pub const KINDS: &[&str] = &["log", "index", "timeindex", "txnindex", "snapshot"];
@@ -74,7 +74,7 @@ fn take_over(theirs: &Path, written: &str) -> PathBuf {
     let keep = ["--config", "retention.ms=-1", "--config", "segment.bytes=1048576"];
     cluster.tools().run("kafka-topics", &[&create[..], &keep].concat()).expect("a topic can be created");
     let data = cluster.node(1).directory().join("data");
-    assert!(cluster.node(1).stop(PATIENCE).is_some_and(|status| status.success()), "a clean stop");
+    assert!(cluster.node(1).stop(WAIT_TIMEOUT).is_some_and(|status| status.success()), "a clean stop");
     replace(&data.join("orders-0"), &theirs.join("orders-0"));
     cluster.node(1).start();
     cluster.wait_until_listening();
@@ -88,7 +88,7 @@ fn take_over(theirs: &Path, written: &str) -> PathBuf {
     assert!(longer.starts_with(written) && longer.lines().count() == written.lines().count() + 20, "{longer}");
     script(&bootstrap, "own", &["write", "small-segments"]);
     script(&bootstrap, "own", &["read"]);
-    assert!(cluster.node(1).stop(PATIENCE).is_some_and(|status| status.success()), "a clean stop");
+    assert!(cluster.node(1).stop(WAIT_TIMEOUT).is_some_and(|status| status.success()), "a clean stop");
     let kept = theirs.with_file_name("our-data");
     copy(&data, &kept);
     kept
@@ -119,15 +119,15 @@ pub fn copy(from: &Path, to: &Path) {
 }
 
 /// Copies a partition and damages the copy, as a failing disk could.
-fn damage(whole: &Path, damaged: &Path) {
-    copy(whole, damaged);
+fn corruption(whole: &Path, corrupt: &Path) {
+    copy(whole, corrupt);
     let change = |name: &str, change: fn(&mut Vec<u8>)| {
-        let path = damaged.join(name);
+        let path = corrupt.join(name);
         let mut bytes = std::fs::read(&path).expect("the file is there");
         change(&mut bytes);
         std::fs::write(path, bytes).expect("a file can be written");
     };
-    let second = files(damaged, &["snapshot"])[0].file_stem().map(|stem| stem.to_string_lossy().into_owned());
+    let second = files(corrupt, &["snapshot"])[0].file_stem().map(|stem| stem.to_string_lossy().into_owned());
     let second = second.expect("a snapshot is named after an offset");
     // Index entries with an offset that does not match the batch that they point to.
     change("00000000000000000000.index", |bytes| bytes[3] ^= 1);
@@ -138,9 +138,9 @@ fn damage(whole: &Path, damaged: &Path) {
     change(&format!("{second}.log"), |bytes| bytes.truncate(bytes.len() - 7));
     change(&format!("{second}.snapshot"), |bytes| bytes[12] ^= 1);
     for kind in ["index", "timeindex"] {
-        std::fs::remove_file(damaged.join(format!("{second}.{kind}"))).expect("a file can be removed");
+        std::fs::remove_file(corrupt.join(format!("{second}.{kind}"))).expect("a file can be removed");
     }
-    let fatal = damaged.join("fatal");
+    let fatal = corrupt.join("fatal");
     std::fs::create_dir(&fatal).expect("a folder can be made");
     let mut bytes = std::fs::read(whole.join("00000000000000000000.log")).expect("the file is there");
     // The length of the second batch.
@@ -150,8 +150,8 @@ fn damage(whole: &Path, damaged: &Path) {
 }
 
 /// The files with these extensions in a folder, ordered by name.
-pub fn files(folder: &Path, kinds: &[&str]) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder).expect("a folder can be read");
+pub fn files(directory: &Path, kinds: &[&str]) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(directory).expect("a folder can be read");
     let mut files: Vec<PathBuf> =
         entries.map(|entry| entry.expect("a folder can be read").path()).filter(|file| is_of(file, kinds)).collect();
     files.sort();

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc;
 
-use raftsman_testkit::{ClusterOptions, Found, History, PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{ClusterOptions, Found, History, ProcessCluster, WAIT_TIMEOUT, wait_until};
 
 /// The number of records. The node is killed after a third of them.
 pub const RECORDS: usize = 3_000;
@@ -34,7 +34,7 @@ impl ProducerThroughAKill {
     /// acks.
     pub fn run(self, mut kill: impl FnMut()) -> History {
         let mut history = History::default();
-        while let Ok(line) = self.lines.recv_timeout(PATIENCE) {
+        while let Ok(line) = self.lines.recv_timeout(WAIT_TIMEOUT) {
             let mut words = line.splitn(3, ' ');
             assert_eq!(words.next(), Some("ack"), "the producer printed {line:?}");
             let partition = words.next().and_then(|p| p.parse().ok()).expect("an ack names its partition");
@@ -61,7 +61,7 @@ pub fn feed_through_a_kill(cluster: &mut ProcessCluster, topic: &str, mut produc
     let mut child = producer.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().expect("the producer can be started");
     let mut input = child.stdin.take().expect("its input is piped");
     feed(&mut input, 0..RECORDS / 3);
-    wait_until("the first records to arrive", PATIENCE, || seen() > 0);
+    wait_until("the first records to arrive", WAIT_TIMEOUT, || seen() > 0);
     kill_leader_of_first_partition(cluster, topic);
     feed(&mut input, RECORDS / 3..RECORDS);
     drop(input);
@@ -118,7 +118,7 @@ fn feed(input: &mut ChildStdin, numbers: std::ops::Range<usize>) {
 
 fn finish(mut child: Child, who: &str) {
     let mut status = None;
-    wait_until(&format!("{who} to end"), PATIENCE, || {
+    wait_until(&format!("{who} to end"), WAIT_TIMEOUT, || {
         status = child.try_wait().expect("a child can be asked");
         status.is_some()
     });

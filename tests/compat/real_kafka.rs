@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::compat::clients::{java, succeed};
 
-const PATIENCE: Duration = Duration::from_secs(180);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 const PROPERTIES: &str = "kafka.properties";
 const OUTPUT: &str = "kafka.log";
 const PID: &str = "kafka.pid";
@@ -72,7 +72,7 @@ impl RealKafka {
     }
 
     fn wait_until_listening(&mut self) {
-        wait_until("Kafka to listen", PATIENCE, || {
+        wait_until("Kafka to listen", WAIT_TIMEOUT, || {
             assert!(matches!(self.child.try_wait(), Ok(None)), "Kafka ended: {}", self.output());
             std::net::TcpStream::connect(&self.bootstrap_servers).is_ok()
         });
@@ -81,7 +81,7 @@ impl RealKafka {
     /// Stops the broker cleanly and returns its log directory.
     pub fn stop(mut self) -> PathBuf {
         self.terminate();
-        wait_until("Kafka to stop", PATIENCE, || self.child.try_wait().expect("a child can be asked").is_some());
+        wait_until("Kafka to stop", WAIT_TIMEOUT, || self.child.try_wait().expect("a child can be asked").is_some());
         self.data.clone()
     }
 

@@ -8,7 +8,7 @@ const USERS: &str = "org.apache.kafka.common.security.plain.PlainLoginModule req
 /// Brokers log in at each other on the same listener, so records reach all replicas.
 #[test]
 #[ignore = "needs Python"]
-fn clients_and_brokers_log_in_with_a_password() {
+fn clients_and_brokers_authenticate_with_a_password() {
     require(&[Need::Python]);
     let settings = [
         ("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
@@ -23,11 +23,11 @@ fn clients_and_brokers_log_in_with_a_password() {
     clients.args([&cluster.bootstrap_servers(), "alice", "in wonderland"]);
     succeed(clients);
 
-    let login = tempfile::NamedTempFile::new().expect("a temporary file can be created");
+    let auth = tempfile::NamedTempFile::new().expect("a temporary file can be created");
     let jaas = "sasl.jaas.config=PlainLoginModule required username=alice password=\"in wonderland\";";
     let lines = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", jaas].join("\n");
-    std::fs::write(&login, lines).expect("the file can be written");
-    let config = login.path().to_str().expect("its path is text");
+    std::fs::write(&auth, lines).expect("the file can be written");
+    let config = auth.path().to_str().expect("its path is text");
     let arguments = ["--describe", "--topic", "secrets", "--command-config", config];
     let described =
         Tools::at(cluster.bootstrap_servers()).run("kafka-topics", &arguments).expect("alice may see the topic");

@@ -8,7 +8,7 @@ use crate::compat::clients::{java, succeed};
 use crate::compat::lost_node::start_cluster;
 
 const RATE_BYTES: usize = 1 << 20;
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Throttles a restarted follower with Kafka's tool (KIP-73), on the leader's and on the follower's
 /// side. The test checks that catching up takes a minimum time, which also holds on a slow machine.
@@ -35,7 +35,7 @@ fn kafkas_config_tool_throttles_a_follower_that_catches_up() {
         };
         let layer = format!("{{DYNAMIC_DEFAULT_BROKER_CONFIG:{rate}={RATE_BYTES}}}");
         let line = format!("{rate}={RATE_BYTES} sensitive=false synonyms={layer}");
-        wait_until(&format!("the leader to show {line}"), PATIENCE, || described(&cluster).contains(&line));
+        wait_until(&format!("the leader to show {line}"), WAIT_TIMEOUT, || described(&cluster).contains(&line));
 
         let began = Instant::now();
         cluster.node(away).start();
@@ -45,7 +45,7 @@ fn kafkas_config_tool_throttles_a_follower_that_catches_up() {
 
         let delete = ["--entity-type", "brokers", "--entity-default", "--alter", "--delete-config", &rate];
         configs(&cluster, &delete);
-        wait_until(&format!("the leader to forget {rate}"), PATIENCE, || !described(&cluster).contains(&rate));
+        wait_until(&format!("the leader to forget {rate}"), WAIT_TIMEOUT, || !described(&cluster).contains(&rate));
     }
 }
 

@@ -6,7 +6,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 
-use raftsman_testkit::{ClusterOptions, Need, PATIENCE, ProcessCluster, raftsman_binary, require, wait_until};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, raftsman_binary, require, wait_until};
 
 use crate::compat::clients::java;
 
@@ -224,7 +224,7 @@ fn prepare(bootstrap: &str, files: &Path) -> RunningConsumer {
     let live = RunningConsumer(live.expect("a consumer can be started"));
     // It must have committed, or the tools would see different offsets.
     let has_no_lag = |line: &&str| line.split_whitespace().nth(5) == Some("0");
-    wait_until("the consumer to commit", PATIENCE, || {
+    wait_until("the consumer to commit", WAIT_TIMEOUT, || {
         succeed("kafka-consumer-groups --describe --group live", "").lines().filter(has_no_lag).count() >= 2
     });
     for (name, text) in [

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
 
 use super::operator::{Remedy, follow_remedy};
 
@@ -27,15 +27,15 @@ fn the_only_controller_fails_at_startup_and_its_remedy_recovers_the_metadata() {
         let [before, corrupt, after] = ["before", "corrupt", "after"].map(|name| format!("{name}-{round}"));
         [&before, &corrupt, &after].into_iter().for_each(|name| cluster.tools().create_topic(name, 1, 1));
         if is_clean {
-            cluster.node(1).stop(PATIENCE);
+            cluster.node(1).stop(WAIT_TIMEOUT);
         }
         cluster.node(1).kill();
         flip_bit_in(&metadata.join("store/db"), &corrupt);
-        let printed = cluster.node(1).start_in_vain();
+        let printed = cluster.node(1).start_expecting_failure();
         assert!(printed.contains("the metadata store is corrupt"), "{printed}");
 
         cluster.node(1).start();
-        wait_until("the node to fail again", PATIENCE, || !cluster.node(1).is_running());
+        wait_until("the node to fail again", WAIT_TIMEOUT, || !cluster.node(1).is_running());
         assert_eq!(follow_remedy(cluster.node(1)), Remedy::Command);
         cluster.wait_until_complete();
         topics.push(before);
@@ -45,6 +45,6 @@ fn the_only_controller_fails_at_startup_and_its_remedy_recovers_the_metadata() {
 
         cluster.tools().run("health", &[]).expect_err("deletion is suspended");
         cluster.tools().run("resume-deletion", &[]).expect("the operator confirms");
-        wait_until("the node to be healthy", PATIENCE, || cluster.tools().run("health", &[]).is_ok());
+        wait_until("the node to be healthy", WAIT_TIMEOUT, || cluster.tools().run("health", &[]).is_ok());
     }
 }

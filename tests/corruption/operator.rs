@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use raftsman_testkit::{PATIENCE, ProcessNode, execute, raftsman_binary};
+use raftsman_testkit::{ProcessNode, WAIT_TIMEOUT, execute, raftsman_binary};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Remedy {
@@ -17,7 +17,7 @@ pub fn follow_remedy(node: &mut ProcessNode) -> Remedy {
     if node.is_running() {
         return Remedy::None;
     }
-    let (status, output) = (node.wait_for_exit(PATIENCE), node.output());
+    let (status, output) = (node.wait_for_exit(WAIT_TIMEOUT), node.output());
     let message = output.lines().last().unwrap_or_default();
     eprintln!("  node {} exits: {message}", node.id);
     assert!(status.code() == Some(1) && message.contains("start the node again"), "no remedy: {status}");

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use raftsman_client::{ElectionType, NewTopic, Producer, ProducerOptions, ProducerRecord, ReadRequest};
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until, wait_until_some};
 use raftsman_types::TopicPartition;
 
 const RECORDS: i64 = 30;
@@ -61,7 +61,7 @@ fn read(cluster: &ProcessCluster) -> Result<Vec<i64>, String> {
 }
 
 fn wait_until_healthy(cluster: &ProcessCluster) {
-    wait_until("the cluster to be healthy", PATIENCE, || cluster.tools().run("health", &[]).is_ok());
+    wait_until("the cluster to be healthy", WAIT_TIMEOUT, || cluster.tools().run("health", &[]).is_ok());
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn consumers_and_coordinators_get_past_corrupt_batches_of_their_leader() {
     commit(&cluster, "readers", "t");
     // Many later batches, so that the node does not read the corrupt one when it starts.
     (0..60).for_each(|_| commit(&cluster, "later", "other"));
-    cluster.node(victim).stop(PATIENCE);
+    cluster.node(victim).stop(WAIT_TIMEOUT);
     flip_bit(&cluster.node(victim).data().join("t-0"), "record 12 ");
     flip_bit(&cluster.node(victim).data().join("__consumer_offsets-0"), "readers");
     cluster.node(victim).start();
@@ -100,12 +100,14 @@ fn consumers_and_coordinators_get_past_corrupt_batches_of_their_leader() {
 fn the_only_replica_names_its_corrupt_offsets_and_the_command_that_skips_them() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
     fill(&cluster, &[1]);
-    cluster.node(1).stop(PATIENCE);
+    cluster.node(1).stop(WAIT_TIMEOUT);
     let replica = cluster.node(1).data().join("t-0");
     flip_bit(&replica, "record 12 ");
     cluster.node(1).start();
     cluster.tools().wait_until_in_sync("t", 1);
-    wait_until("a consumer to fail", PATIENCE, || read(&cluster).is_err_and(|error| error.contains("CORRUPT_MESSAGE")));
+    wait_until("a consumer to fail", WAIT_TIMEOUT, || {
+        read(&cluster).is_err_and(|error| error.contains("CORRUPT_MESSAGE"))
+    });
 
     let line = cluster.node(1).wait_for_line(&["raftsman skip-corrupt"]);
     assert!(line.contains("--topic t --partition 0 --offsets 12-12"), "{line}");
@@ -121,7 +123,7 @@ fn the_only_replica_names_its_corrupt_offsets_and_the_command_that_skips_them() 
     wait_until_healthy(&cluster);
 
     cluster.node(1).restart();
-    assert_eq!(wait_until_some("the records", PATIENCE, || read(&cluster).ok()), remaining);
+    assert_eq!(wait_until_some("the records", WAIT_TIMEOUT, || read(&cluster).ok()), remaining);
 }
 
 #[test]
@@ -130,7 +132,7 @@ fn the_only_replica_continues_after_a_crash_has_lost_its_end() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
     fill(&cluster, &[1]);
     let data = cluster.node(1).data();
-    wait_until("the recovery point to be written", PATIENCE, || {
+    wait_until("the recovery point to be written", WAIT_TIMEOUT, || {
         fs::read_to_string(data.join("recovery-point-offset-checkpoint")).is_ok_and(|text| text.contains("t 0 30"))
             && !data.join("t-0/recovery-point-cap").exists()
     });
@@ -138,7 +140,7 @@ fn the_only_replica_continues_after_a_crash_has_lost_its_end() {
     flip_bit(&data.join("t-0"), "record 29 ");
     cluster.node(1).start();
     let election = ["--election-type", "unclean", "--topic", "t", "--partition", "0"];
-    wait_until("a leader", PATIENCE, || {
+    wait_until("a leader", WAIT_TIMEOUT, || {
         let _may_fail = cluster.tools().run("kafka-leader-election", &election);
         !cluster.node(1).lines_with(&["skip-corrupt --topic t --partition 0 --offsets 29-29"]).is_empty()
     });
@@ -158,7 +160,7 @@ fn failure_of(cluster: &ProcessCluster, tool: &str) -> Option<String> {
 /// Waits until `health` names these offsets, and skips them.
 fn skip_when_reported(cluster: &ProcessCluster, offsets: &str) {
     let arguments = ["--topic", "t", "--partition", "0", "--offsets", offsets];
-    wait_until("health to name the offsets", PATIENCE, || {
+    wait_until("health to name the offsets", WAIT_TIMEOUT, || {
         failure_of(cluster, "health").is_some_and(|printed| printed.contains(&arguments.join(" ")))
     });
     cluster.tools().run("skip-corrupt", &arguments).expect("the records are skipped");
@@ -192,7 +194,7 @@ fn corrupt_objects_in_tiered_storage_are_reported_and_skipped() {
     fill(&cluster, &[1]);
     let tiered = ["--alter", "--topic", "t", "--add-config", "remote.storage.enable=true,local.retention.ms=1"];
     cluster.tools().run("kafka-configs", &tiered).expect("the topic is tiered");
-    wait_until("the records to leave the disk", PATIENCE, || {
+    wait_until("the records to leave the disk", WAIT_TIMEOUT, || {
         let start = cluster.tools().run("kafka-get-offsets", &["--topic", "t", "--time", "earliest-local"]);
         start.is_ok_and(|printed| printed.contains("t:0:30"))
     });
@@ -205,7 +207,7 @@ fn corrupt_objects_in_tiered_storage_are_reported_and_skipped() {
     skip_when_reported(&cluster, "12-12");
 
     fs::write(&first, []).expect("the piece can be truncated");
-    wait_until("a consumer to reach the piece", PATIENCE, || {
+    wait_until("a consumer to reach the piece", WAIT_TIMEOUT, || {
         let request =
             ReadRequest { from: 0, max_bytes: 1, max_wait: Duration::from_millis(100), read_committed: false };
         let _may_fail = cluster.tools().ask(async |client| client.read_records(&partition(), request).await);
@@ -214,6 +216,6 @@ fn corrupt_objects_in_tiered_storage_are_reported_and_skipped() {
     skip_when_reported(&cluster, "0-9");
     cluster.node(1).restart();
     let remaining = Vec::from_iter((10..12).chain(13..RECORDS));
-    assert_eq!(wait_until_some("the records", PATIENCE, || read(&cluster).ok()), remaining);
+    assert_eq!(wait_until_some("the records", WAIT_TIMEOUT, || read(&cluster).ok()), remaining);
     cluster.tools().run("verify", &[]).expect("all objects are intact");
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, target, try_wait_until, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, target, try_wait_until, wait_until};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tempfile::TempDir;
@@ -28,7 +28,7 @@ const SETTINGS: [(&str, &str); 10] = [
 /// Segments are chosen this many times as often as another kind of file.
 const SEGMENT_WEIGHT: usize = 6;
 /// More exits in one trial mean that a remedy does not work.
-const EXITS_MAX: usize = 3;
+const MAX_EXITS: usize = 3;
 
 /// The state of the node while its file is changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,7 +52,7 @@ struct Trials {
 /// Follows the remedies of nodes that have exited.
 fn operate(cluster: &mut ProcessCluster, remedies: &mut Vec<Remedy>) {
     remedies.extend(cluster.nodes.iter_mut().map(follow_remedy).filter(|remedy| *remedy != Remedy::None));
-    assert!(remedies.len() <= EXITS_MAX, "the node keeps exiting");
+    assert!(remedies.len() <= MAX_EXITS, "the node keeps exiting");
 }
 
 impl Trials {
@@ -64,7 +64,7 @@ impl Trials {
         let cluster = ProcessCluster::start(&options);
         let mut workload = Workload::start(&cluster);
         (0..12).for_each(|_| workload.write());
-        wait_until("tiering", PATIENCE, || workload.has_remote_records());
+        wait_until("tiering", WAIT_TIMEOUT, || workload.has_remote_records());
         cluster.nodes.iter().for_each(|node| drop(node.wait_for_line(&["compacted", "bytes_after"])));
         let random = StdRng::seed_from_u64(seed);
         Trials { workload, cluster, random, outcomes: Vec::new(), remedies: Vec::new(), _bucket: bucket }
@@ -77,7 +77,7 @@ impl Trials {
         self.workload.write();
         match state {
             State::Running => {}
-            State::Stopped => drop(self.cluster.node(id).stop(PATIENCE)),
+            State::Stopped => drop(self.cluster.node(id).stop(WAIT_TIMEOUT)),
             State::Killed => self.cluster.node(id).kill(),
         }
         let (kind, path, change) = self.corrupt(id, kind, fault);
@@ -90,7 +90,7 @@ impl Trials {
         self.check();
         // A node reads the files outside of its replicas only at startup.
         if state == State::Running && (kind.starts_with("metadata") || path.parent() == Some(&data)) {
-            self.cluster.node(id).stop(PATIENCE);
+            self.cluster.node(id).stop(WAIT_TIMEOUT);
             self.cluster.node(id).start();
             self.check();
         }
@@ -143,7 +143,7 @@ impl Trials {
 
     fn wait_for(&mut self, what: &str, check: impl Fn(&ProcessCluster) -> Result<(), String>) {
         let mut last = Ok(());
-        let waited = try_wait_until(what, PATIENCE, || {
+        let waited = try_wait_until(what, WAIT_TIMEOUT, || {
             operate(&mut self.cluster, &mut self.remedies);
             last = check(&self.cluster);
             last.is_ok()

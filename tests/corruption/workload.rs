@@ -7,7 +7,7 @@ use raftsman_client::{
     Client, ClientOptions, Consumer, ConsumerOptions, ElectionType, NewTopic, OffsetAt, OffsetReset, ProducerRecord,
     StartAt, TransactionOptions, TransactionalProducer,
 };
-use raftsman_testkit::{PATIENCE, ProcessCluster, try_wait_until};
+use raftsman_testkit::{ProcessCluster, WAIT_TIMEOUT, try_wait_until};
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
 
@@ -131,7 +131,7 @@ impl Workload {
         let starts = self.committed.iter().map(|(at, rows)| (at.clone(), StartAt::Offset(rows[0].0))).collect();
         self.runtime.block_on(consumer.assign(starts)).expect("the consumer runs");
         let mut read: BTreeMap<_, Vec<Row>> = self.committed.keys().map(|at| (at.clone(), Vec::new())).collect();
-        let reached = try_wait_until("the last record of each partition", PATIENCE, || {
+        let reached = try_wait_until("the last record of each partition", WAIT_TIMEOUT, || {
             meanwhile();
             let polled = self.runtime.block_on(consumer.poll(Duration::from_millis(200)));
             for record in polled.expect("a consumer gets retriable errors at most") {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
-use raftsman_testkit::{ClusterOptions, CpuStarvation, Load, LoadOptions, PATIENCE, ProcessCluster, http};
+use raftsman_testkit::{ClusterOptions, CpuStarvation, Load, LoadOptions, ProcessCluster, WAIT_TIMEOUT, http};
 use raftsman_testkit::{wait_until, wait_until_some};
 
 use super::loaded_cluster::{LoadedCluster, TOPIC};
@@ -24,7 +24,7 @@ fn start() -> LoadedCluster {
 
 fn wait_until_demoted(loaded: &LoadedCluster, node: i32, cause: &str) {
     let (began, demoted) = (Instant::now(), format!("broker {node} is demoted"));
-    let line = wait_until_some(&demoted, PATIENCE, || loaded.lines_with(&[&demoted, cause]).pop());
+    let line = wait_until_some(&demoted, WAIT_TIMEOUT, || loaded.lines_with(&[&demoted, cause]).pop());
     println!("after {:?}: {line}", began.elapsed());
     loaded.wait_until_relieved(node);
 }
@@ -43,23 +43,25 @@ fn metrics(loaded: &LoadedCluster) -> String {
 #[test]
 fn a_node_with_a_slow_disk_is_demoted_hands_over_the_controller_and_returns() {
     let loaded = start();
-    let slow = wait_until_some("an active controller", PATIENCE, || loaded.tools.active_controller().ok());
+    let slow = wait_until_some("an active controller", WAIT_TIMEOUT, || loaded.tools.active_controller().ok());
     loaded.disk(slow).add_fault(SLOW_FLUSHES);
     wait_until_demoted(&loaded, slow, "to flush");
-    wait_until("another active controller", PATIENCE, || loaded.tools.active_controller().is_ok_and(|id| id != slow));
+    wait_until("another active controller", WAIT_TIMEOUT, || {
+        loaded.tools.active_controller().is_ok_and(|id| id != slow)
+    });
     loaded.wait_for_acks();
-    wait_until("health to name the broker", PATIENCE, || {
+    wait_until("health to name the broker", WAIT_TIMEOUT, || {
         let output = health_output(&loaded);
         let line = output.lines().find(|line| line.starts_with(&format!("Demoted: broker {slow}, because its disk")));
         line.is_some_and(|line| line.ends_with("it leads 0 and is in the ISR of 0")) && output.ends_with("NOT OK\n")
     });
     let series = format!("raftsman_broker_demotion_delay_seconds{{broker=\"{slow}\",resource=\"disk\"}} ");
-    wait_until("the metric", PATIENCE, || {
+    wait_until("the metric", WAIT_TIMEOUT, || {
         metrics(&loaded).lines().any(|line| line.strip_prefix(&series).is_some_and(|value| value != "0"))
     });
 
     loaded.disk(slow).repair();
-    wait_until("the node to lead again", PATIENCE, || loaded.tools.leader(TOPIC, slow - 1) == slow);
+    wait_until("the node to lead again", WAIT_TIMEOUT, || loaded.tools.leader(TOPIC, slow - 1) == slow);
     assert!(!loaded.lines_with(&[&format!("broker {slow} is no longer demoted")]).is_empty());
     loaded.finish();
 }
@@ -72,7 +74,7 @@ fn writes_continue_when_a_second_node_stops_or_is_killed() {
     for is_killed in [false, true] {
         match is_killed {
             true => loaded.cluster.node(1).kill(),
-            false => assert!(loaded.cluster.node(1).stop(PATIENCE).is_some_and(|status| status.success())),
+            false => assert!(loaded.cluster.node(1).stop(WAIT_TIMEOUT).is_some_and(|status| status.success())),
         }
         let is_needed = |isr: &[i32]| isr.contains(&2) && !isr.contains(&1);
         loaded.tools.wait_for_partitions("node 2 to rejoin", TOPIC, |p| is_needed(&p.isr) && p.leader == Some(3));
@@ -82,7 +84,7 @@ fn writes_continue_when_a_second_node_stops_or_is_killed() {
     }
     let off =
         ["--entity-type", "brokers", "--entity-default", "--alter", "--add-config", "broker.demotion.enable=false"];
-    wait_until("the setting to change", PATIENCE, || loaded.tools.run("kafka-configs", &off).is_ok());
+    wait_until("the setting to change", WAIT_TIMEOUT, || loaded.tools.run("kafka-configs", &off).is_ok());
     loaded.tools.wait_until_in_sync(TOPIC, 3);
     loaded.disk(2).repair();
     loaded.finish();
@@ -96,7 +98,7 @@ fn a_killed_active_controller_is_replaced_beside_a_slow_voter() {
     wait_until_demoted(&loaded, 2, "to flush");
     loaded.disk(2).add_fault(DiskFault::Slow(DiskCall::Flush, DiskFiles::Metadata, Duration::from_millis(500)));
     let other = || loaded.tools.active_controller().ok().filter(|id| *id != 2);
-    let killed = wait_until_some("an active controller on another node", PATIENCE, other);
+    let killed = wait_until_some("an active controller on another node", WAIT_TIMEOUT, other);
     loaded.cluster.node(killed).kill();
     loaded.tools.wait_for_partitions("node 2 to rejoin", TOPIC, |p| p.isr.contains(&2) && !p.isr.contains(&killed));
     loaded.disk(2).repair();
@@ -109,10 +111,12 @@ fn a_killed_active_controller_is_replaced_beside_a_slow_voter() {
 #[ignore = "long: a loaded machine fences brokers, too"]
 fn a_demoted_controller_resigns_before_it_has_stored_the_vote_of_its_successor() {
     let loaded = LoadedCluster::start(|_| {});
-    let slow = wait_until_some("an active controller", PATIENCE, || loaded.tools.active_controller().ok());
+    let slow = wait_until_some("an active controller", WAIT_TIMEOUT, || loaded.tools.active_controller().ok());
     loaded.disk(slow).add_fault(DiskFault::Slow(DiskCall::Flush, DiskFiles::All, Duration::from_millis(300)));
     wait_until_demoted(&loaded, slow, "to flush");
-    wait_until("another active controller", PATIENCE, || loaded.tools.active_controller().is_ok_and(|id| id != slow));
+    wait_until("another active controller", WAIT_TIMEOUT, || {
+        loaded.tools.active_controller().is_ok_and(|id| id != slow)
+    });
     loaded.wait_for_acks();
     assert_eq!(loaded.lines_with(&["is fenced", "No leader"]), Vec::<String>::new());
     loaded.disk(slow).repair();
@@ -142,7 +146,7 @@ fn ten_minutes_of_saturating_load_on_three_equal_nodes_demote_nobody() {
     let options = LoadOptions { in_flight_max: 200, value_bytes: 16 << 10, ..LoadOptions::new(TOPIC, 6) };
     let (load, began) = (Load::start(cluster.access(), options), Instant::now());
     while began.elapsed() < Duration::from_secs(600) {
-        load.wait_for_acks(2000, PATIENCE);
+        load.wait_for_acks(2000, WAIT_TIMEOUT);
         for node in &cluster.nodes {
             assert_eq!(node.lines_with(&["demoted"]), Vec::<String>::new());
         }

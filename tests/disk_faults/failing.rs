@@ -1,6 +1,6 @@
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
 use raftsman_testkit::power::LoopDisks;
-use raftsman_testkit::{ClusterOptions, Need, PATIENCE, ProcessCluster, require};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, require};
 use rustix::io::Errno;
 
 use super::loaded_cluster::{LoadedCluster, TOPIC};
@@ -32,7 +32,7 @@ fn an_idle_node_notices_that_its_log_directories_disappear() {
     assert!(cluster.tools().run("health", &[]).is_err(), "a directory is offline");
 
     std::fs::rename(&second, second.with_extension("away")).expect("the directory exists");
-    assert_eq!(cluster.node(1).wait_for_exit(PATIENCE).code(), Some(1), "it has no other directory");
+    assert_eq!(cluster.node(1).wait_for_exit(WAIT_TIMEOUT).code(), Some(1), "it has no other directory");
 }
 
 fn loses_its_directory(fault: DiskFault) {
@@ -50,7 +50,7 @@ fn loses_its_directory(fault: DiskFault) {
     loaded.tools.wait_for_partitions("other leaders", "made-meanwhile", |p| p.leader.is_some_and(|id| id != leader));
     loaded.cluster.node(leader).wait_for_line(&["the log directory is offline"]);
 
-    assert_eq!(loaded.cluster.node(leader).wait_for_exit(PATIENCE).code(), Some(1), "it has no other directory");
+    assert_eq!(loaded.cluster.node(leader).wait_for_exit(WAIT_TIMEOUT).code(), Some(1), "it has no other directory");
     loaded.cluster.node(leader).start();
     println!("{fault:?}: a partition waited for {:?} at the most", loaded.finish());
 }
@@ -79,7 +79,7 @@ fn a_node_that_failed_on_a_full_disk_starts_again_once_there_is_space() {
 /// The follower must leave the ISR before `replica.lag.time.max.ms`, which is an hour here.
 #[test]
 #[ignore = "needs root"]
-fn a_follower_with_a_full_disk_leaves_the_isr_at_once_and_returns_by_itself() {
+fn a_follower_with_a_full_disk_leaves_the_isr_at_once_and_returns_automatically() {
     require(&[Need::Root]);
     let loop_disks = LoopDisks::new();
     let disk = loop_disks.disk("small", 64 << 20);

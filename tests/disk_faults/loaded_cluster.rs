@@ -2,7 +2,7 @@ use std::time::{Duration, Instant};
 
 use raftsman_client::{NewTopic, PartitionMetadata};
 use raftsman_testkit::disk_faults::FaultyDisk;
-use raftsman_testkit::{ClusterOptions, Load, PATIENCE, ProcessCluster, Tools, wait_until};
+use raftsman_testkit::{ClusterOptions, Load, ProcessCluster, Tools, WAIT_TIMEOUT, wait_until};
 
 use crate::cluster::wire::serves_good_clients;
 
@@ -27,7 +27,7 @@ impl LoadedCluster {
         let tools = cluster.tools();
         tools.create(&led_by_each_node(TOPIC));
         let load = cluster.load(TOPIC, 3);
-        load.wait_for_acks(300, PATIENCE);
+        load.wait_for_acks(300, WAIT_TIMEOUT);
         LoadedCluster { cluster, tools, load }
     }
 
@@ -51,7 +51,7 @@ impl LoadedCluster {
     /// a full disk fails only when it needs another block.
     pub fn wait_until_relieved_by_new_topics(&self, node: i32) {
         let mut created = 0;
-        wait_until(&format!("node {node} to be relieved"), PATIENCE, || {
+        wait_until(&format!("node {node} to be relieved"), WAIT_TIMEOUT, || {
             self.tools.describe(TOPIC).is_ok_and(|partitions| partitions.iter().all(|p| is_without(p, node))) || {
                 self.create_topic(&format!("one-more-{created}"));
                 created += 1;
@@ -64,7 +64,7 @@ impl LoadedCluster {
     /// serve clients: they get new connections in turn.
     pub fn wait_until_served(&mut self, node: i32) {
         let address = self.cluster.node(node).client_address;
-        wait_until(&format!("all threads of node {node} to answer"), PATIENCE, || {
+        wait_until(&format!("all threads of node {node} to answer"), WAIT_TIMEOUT, || {
             (0..2 * NETWORK_THREADS).all(|_| serves_good_clients(address))
         });
         let what = format!("node {node} to tell its clients that it is relieved");
@@ -78,7 +78,7 @@ impl LoadedCluster {
 
     /// Waits for enough acks that every partition must have some of them.
     pub fn wait_for_acks(&self) {
-        self.load.wait_for_acks(500, PATIENCE);
+        self.load.wait_for_acks(500, WAIT_TIMEOUT);
     }
 
     /// Waits until every replica is in sync and takes records, and checks that nothing was lost.

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 
 use super::loaded_cluster::{LoadedCluster, TOPIC};
 
@@ -16,7 +16,7 @@ fn a_node_with_a_slightly_slow_disk_stays_in_sync_and_leads() {
     assert!(loaded.disk(leader).hits() > 0);
     // The slow node must not be treated as a failed one.
     loaded.tools.wait_until_in_sync(TOPIC, 3);
-    wait_until("the slow node to lead", PATIENCE, || loaded.tools.leader(TOPIC, 0) == leader);
+    wait_until("the slow node to lead", WAIT_TIMEOUT, || loaded.tools.leader(TOPIC, 0) == leader);
     loaded.disk(leader).repair();
     loaded.wait_for_acks();
     println!("a slow disk: a partition waited for {:?} at the most", loaded.finish());

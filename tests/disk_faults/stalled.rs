@@ -1,6 +1,6 @@
 use raftsman_client::PartitionMetadata;
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
-use raftsman_testkit::{PATIENCE, wait_until, wait_until_some};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until, wait_until_some};
 
 use super::loaded_cluster::{LoadedCluster, TOPIC};
 
@@ -90,7 +90,7 @@ fn hang_one_of_two_disks(call: DiskCall, durability: &str) {
     loaded.create_topic("made-meanwhile");
     loaded.tools.wait_until_in_sync("made-meanwhile", 3);
 
-    assert!(loaded.cluster.node(1).stop(PATIENCE).is_some(), "a shutdown does not wait for the hung disk");
+    assert!(loaded.cluster.node(1).stop(WAIT_TIMEOUT).is_some(), "a shutdown does not wait for the hung disk");
     loaded.disk(1).repair();
     loaded.cluster.node(1).start();
     println!("a hung disk: a partition waited for {:?} at the most", loaded.finish());
@@ -98,11 +98,11 @@ fn hang_one_of_two_disks(call: DiskCall, durability: &str) {
 
 /// Waits until the node that is asked knows another active controller than `before`.
 fn wait_for_another_controller(loaded: &LoadedCluster, before: i32) {
-    wait_until("another active controller", PATIENCE, || {
+    wait_until("another active controller", WAIT_TIMEOUT, || {
         loaded.tools.active_controller().is_ok_and(|active| active != before)
     });
 }
 
 fn active_controller(loaded: &LoadedCluster) -> i32 {
-    wait_until_some("an active controller", PATIENCE, || loaded.tools.active_controller().ok())
+    wait_until_some("an active controller", WAIT_TIMEOUT, || loaded.tools.active_controller().ok())
 }

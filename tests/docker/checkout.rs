@@ -17,7 +17,7 @@ const REMOVE: &str =
 /// A copy of the repository at its worst: with CRLF line ends and no executable file, as Windows
 /// may have it. Its containers, volumes and image are removed on drop.
 pub struct Checkout {
-    folder: TempDir,
+    directory: TempDir,
     /// The image that compiles the program. Without one, images get the program under test.
     builder: Option<String>,
     /// Cleans up when its input is closed, which also happens if the test is killed.
@@ -26,8 +26,8 @@ pub struct Checkout {
 
 impl Checkout {
     pub fn new() -> Checkout {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        let mut checkout = Checkout { folder, builder: None, cleaner: None };
+        let directory = tempfile::tempdir().expect("a temporary folder can be made");
+        let mut checkout = Checkout { directory, builder: None, cleaner: None };
         let mut cleaner = checkout.shell(&format!("cat; {REMOVE}; bash \"$0\" docker-stop"));
         cleaner.arg(repository().join("tests/compat/install.sh")).stdin(Stdio::piped()).process_group(0);
         checkout.cleaner = Some(cleaner.spawn().expect("bash can be started"));
@@ -63,7 +63,7 @@ impl Checkout {
     }
 
     pub fn path(&self) -> &Path {
-        self.folder.path()
+        self.directory.path()
     }
 
     pub fn write(&self, name: &str, text: &str) {

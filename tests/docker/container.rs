@@ -17,7 +17,7 @@ pub const SERVER: [&str; 2] = ["/entrypoint.sh", "server"];
 pub const JOINED: &str = "version=1\nraftsman.joined=true\n";
 
 pub struct Container {
-    folder: TempDir,
+    directory: TempDir,
     program: PathBuf,
     /// Where each volume is, and where it is mounted.
     volumes: Vec<(PathBuf, String)>,
@@ -26,15 +26,15 @@ pub struct Container {
 impl Container {
     pub fn new() -> Container {
         require(&[Need::Root]);
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let program = folder.path().join("reporter");
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let program = directory.path().join("reporter");
         fs::write(&program, REPORTER).expect("the program is written");
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("the program can be run");
         let mut assemble = Command::new("sh");
         assemble.arg(repository().join("deploy/image/assemble.sh"));
-        assemble.arg(&program).arg("/bin/busybox").arg(folder.path().join("root"));
+        assemble.arg(&program).arg("/bin/busybox").arg(directory.path().join("root"));
         succeed(assemble);
-        Container { folder, program, volumes: Vec::new() }
+        Container { directory, program, volumes: Vec::new() }
     }
 
     pub fn with_program(self, program: PathBuf) -> Container {
@@ -43,7 +43,7 @@ impl Container {
 
     /// Mounts a volume, which is laid out as Docker does, in place of any other at that path. Returns its directory.
     pub fn mount(&mut self, name: &str, path: &str) -> PathBuf {
-        let source = self.folder.path().join(format!("volumes/{name}/_data"));
+        let source = self.directory.path().join(format!("volumes/{name}/_data"));
         fs::create_dir_all(&source).expect("the volume is made");
         self.volumes.retain(|(_, other)| other != path);
         self.volumes.push((source.clone(), path.to_owned()));
@@ -56,7 +56,7 @@ impl Container {
     }
 
     pub fn path(&self, path: &str) -> PathBuf {
-        self.folder.path().join(format!("root{path}"))
+        self.directory.path().join(format!("root{path}"))
     }
 
     pub fn write(&self, path: &str, text: &str) {
@@ -97,7 +97,7 @@ pub fn assert_started(result: Result<String, String>, lines: &[&str]) -> String 
 }
 
 #[track_caller]
-pub fn assert_refused(result: Result<String, String>, text: &str) {
+pub fn assert_rejected(result: Result<String, String>, text: &str) {
     let printed = result.expect_err("the container is refused");
     assert!(printed.contains(text), "no {text} in {printed}");
 }

@@ -12,7 +12,7 @@ mod volumes;
 use std::net::TcpListener;
 
 use raftsman_testkit::{
-    Load, LoadOptions, Need, PATIENCE, Tools, crash_in, http, report_crash, require, skip, try_wait_until,
+    Load, LoadOptions, Need, Tools, WAIT_TIMEOUT, crash_in, http, report_crash, require, skip, try_wait_until,
 };
 
 use crate::compat::clients::python;
@@ -61,9 +61,9 @@ fn run_clusters(checkout: &Checkout) {
     up(checkout, "docker-compose");
     Tools::at(BOOTSTRAP).create_topic("payments", 3, 3);
     let load = Load::start(BOOTSTRAP, LoadOptions::new("payments", 3));
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     checkout.run(&format!("docker-compose kill node{}", Tools::at(BOOTSTRAP).leader("payments", 0)));
-    load.wait_for_acks(500, PATIENCE);
+    load.wait_for_acks(500, WAIT_TIMEOUT);
     load.stop_and_check();
     check_logs(checkout, "docker-compose");
     checkout.remove_everything();
@@ -86,7 +86,7 @@ fn up(checkout: &Checkout, compose: &str) {
 fn wait_until_healthy(checkout: &Checkout, compose: &str) {
     let states = format!("docker inspect --format '{{{{.State.Health.Status}}}}' $({compose} ps --quiet)");
     let is_healthy = || checkout.run(&states) == "healthy\n".repeat(3);
-    if let Err(timed_out) = try_wait_until("three healthy containers", PATIENCE, is_healthy) {
+    if let Err(timed_out) = try_wait_until("three healthy containers", WAIT_TIMEOUT, is_healthy) {
         let checks = checkout.run(&format!("docker inspect --format '{{{{json .State}}}}' $({compose} ps --quiet)"));
         panic!("{timed_out}\n{checks}");
     }
@@ -153,8 +153,8 @@ fn the_closed_cluster_serves_only_its_administrator(checkout: &Checkout) {
     let file = checkout.path().join("admin.properties").display().to_string();
     let create = ["--create", "--topic", "secrets", "--replication-factor", "3", "--command-config", &file];
     Tools::at(BOOTSTRAP).run("kafka-topics", &create).expect("the administrator may");
-    let refusal = Tools::at(BOOTSTRAP).ask(async |client| client.describe_cluster().await).expect_err("no TLS");
-    assert!(refusal.to_string().contains("TLS"), "{refusal}");
+    let rejection = Tools::at(BOOTSTRAP).ask(async |client| client.describe_cluster().await).expect_err("no TLS");
+    assert!(rejection.to_string().contains("TLS"), "{rejection}");
     check_logs(checkout, compose);
 }
 

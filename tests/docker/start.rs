@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use raftsman_testkit::{Certificates, raftsman_binary};
 
-use super::container::{Container, JOINED, REPORTER, ROOT, SERVER, assert_refused, assert_started};
+use super::container::{Container, JOINED, REPORTER, ROOT, SERVER, assert_rejected, assert_started};
 
 #[test]
 #[ignore = "needs root"]
@@ -24,7 +24,7 @@ fn each_way_to_start_finds_kafkas_volume_and_runs_as_its_owner() {
         assert_started(container.run(ROOT, &["KAFKA_CFG_PROCESS_ROLES=broker"], command), &expected);
     }
     assert_started(container.run("1001:0", &[], &SERVER), &["user=1001:0", "words=server"]);
-    assert_refused(container.run("1000:1000", &[], &SERVER), "user: \"1001:0\"");
+    assert_rejected(container.run("1000:1000", &[], &SERVER), "user: \"1001:0\"");
     assert_started(container.run("1000:1000", &[], &["/entrypoint.sh", "takeover", "--check"]), &["user=1000:1000"]);
 }
 
@@ -34,17 +34,17 @@ fn a_node_does_not_start_empty_beside_kafkas_data() {
     let container = Container::new().with_kafka_in("/var/lib/kafka/data", 1000, 1000);
     assert_started(container.run(ROOT, &[], &SERVER), &["user=1000:1000", "KAFKA_LOG_DIRS=/var/lib/kafka/data"]);
     let empty = "/var/lib/kafka/data has a node's data, but this node would start empty in /other";
-    assert_refused(container.run(ROOT, &["KAFKA_LOG_DIRS=/other"], &SERVER), empty);
-    assert_refused(container.run(ROOT, &[], &["/entrypoint.sh", "server", "--override", "log.dirs=/other"]), empty);
+    assert_rejected(container.run(ROOT, &["KAFKA_LOG_DIRS=/other"], &SERVER), empty);
+    assert_rejected(container.run(ROOT, &[], &["/entrypoint.sh", "server", "--override", "log.dirs=/other"]), empty);
     let both = ["KAFKA_LISTENERS=SSL://:9092", "KAFKA_CFG_LISTENERS=PLAINTEXT://:9092"];
-    assert_refused(container.run(ROOT, &both, &SERVER), "KAFKA_CFG_LISTENERS and KAFKA_LISTENERS differ");
-    assert_refused(container.run(ROOT, &["KAFKA_EXTRA_FLAGS=-x"], &SERVER), "KAFKA_EXTRA_FLAGS is not read");
+    assert_rejected(container.run(ROOT, &both, &SERVER), "KAFKA_CFG_LISTENERS and KAFKA_LISTENERS differ");
+    assert_rejected(container.run(ROOT, &["KAFKA_EXTRA_FLAGS=-x"], &SERVER), "KAFKA_EXTRA_FLAGS is not read");
     container.write("/var/lib/raftsman/meta.properties", JOINED);
-    assert_refused(container.run(ROOT, &[], &SERVER), "/var/lib/kafka/data and /var/lib/raftsman each have");
+    assert_rejected(container.run(ROOT, &[], &SERVER), "/var/lib/kafka/data and /var/lib/raftsman each have");
 
     let container = Container::new().with_kafka_in("/b", 1000, 1000);
     assert_started(container.run(ROOT, &["KAFKA_LOGS_DIRS=/b"], &SERVER), &["KAFKA_LOG_DIRS=/b"]);
-    assert_refused(container.run(ROOT, &["KAFKA_LOGS_DIRS=/b", "KAFKA_LOG_DIRS=/c"], &SERVER), "start empty in /c");
+    assert_rejected(container.run(ROOT, &["KAFKA_LOGS_DIRS=/b", "KAFKA_LOG_DIRS=/c"], &SERVER), "start empty in /c");
     container.write("/mnt/shared/config/server.properties", "#log.dirs=/no\r\nlog.dirs = /a, \\\r\n  /b\r\n");
     let expected = ["words=server /mnt/shared/config/server.properties", "user=1000:1000", "KAFKA_LOG_DIRS=/a,/b"];
     assert_started(container.run(ROOT, &[], &SERVER), &expected);
@@ -60,7 +60,7 @@ fn a_node_without_kafkas_data_keeps_to_its_own_place() {
     fs::create_dir_all(container.path("/bitnami/kafka")).unwrap();
     let own = ["words=server", "user=0:0", "KAFKA_LOG_DIRS=/bitnami/kafka/raftsman"];
     assert_started(container.run(ROOT, &[], &SERVER), &own);
-    assert_refused(container.run("1001:0", &[], &SERVER), "user: \"0:0\"");
+    assert_rejected(container.run("1001:0", &[], &SERVER), "user: \"0:0\"");
 
     container.write("/bitnami/kafka/raftsman/meta.properties", JOINED);
     let container = container.with_kafka_in("/bitnami/kafka/data", 1001, 0);
@@ -223,9 +223,9 @@ fn bitnamis_variables_close_a_node() {
         "KAFKA_TLS_TYPE=PEM",
         "KAFKA_CONTROLLER_PASSWORD=ccc",
     ];
-    assert_refused(container.run(ROOT, &variables, &SERVER), "kafka.truststore.pem");
+    assert_rejected(container.run(ROOT, &variables, &SERVER), "kafka.truststore.pem");
     container.write("/bitnami/kafka/config/certs/kafka.truststore.pem", &read(certificates.trusted()));
-    assert_refused(container.run(ROOT, &variables[..14], &SERVER), "KAFKA_CONTROLLER_PASSWORD is not set");
+    assert_rejected(container.run(ROOT, &variables[..14], &SERVER), "KAFKA_CONTROLLER_PASSWORD is not set");
     let expected =
         ["refused: a wrong password", "refused: the default user", "served: a certificate", "refused: no certificate"];
     let printed = assert_started(container.run(ROOT, &variables, &["sh", "-c", TRY_CLIENTS]), &expected);

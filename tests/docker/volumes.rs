@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::container::{Container, JOINED, ROOT, SERVER, assert_refused, assert_started};
+use super::container::{Container, JOINED, ROOT, SERVER, assert_rejected, assert_started};
 
 const OWN: &str = "/var/lib/raftsman";
 const WARNING: &str = "is lost when this container is removed";
@@ -89,10 +89,10 @@ fn data_on_an_anonymous_volume_is_used_and_is_missed_when_the_volume_is_gone() {
     fs::write(anonymous.join(".image-rules"), "").unwrap();
     let named = container.mount("named", "/bitnami");
     assert!(assert_uses(&container, &[], OWN).contains(WARNING));
-    assert_refused(container.run(ROOT, &["KAFKA_LOG_DIRS=/bitnami/new"], &SERVER), "/var/lib/raftsman has a node's");
+    assert_rejected(container.run(ROOT, &["KAFKA_LOG_DIRS=/bitnami/new"], &SERVER), "/var/lib/raftsman has a node's");
 
     container.mount(&"b".repeat(64), OWN);
-    assert_refused(container.run(ROOT, &[], &SERVER), &format!("data is on the anonymous volume {name}"));
+    assert_rejected(container.run(ROOT, &[], &SERVER), &format!("data is on the anonymous volume {name}"));
 
     fs::create_dir_all(named.join("kafka/raftsman")).unwrap();
     for file in ["meta.properties", ".image-rules"] {

@@ -13,12 +13,12 @@ pub struct Job {
 }
 
 impl Job {
-    /// Starts a job with its output in `folder`.
-    pub fn start(command: &mut Command, folder: &Path) -> Result<Job, String> {
+    /// Starts a job with its output in `directory`.
+    pub fn start(command: &mut Command, directory: &Path) -> Result<Job, String> {
         // A new command, because one with pipes or files of its own could not be started twice.
         let mut own = Command::new(command.get_program());
         own.args(command.get_args()).stdin(Stdio::null());
-        let log = File::options().create(true).append(true).open(folder.join("job.log")).map_err(said)?;
+        let log = File::options().create(true).append(true).open(directory.join("job.log")).map_err(said)?;
         own.stdout(log.try_clone().map_err(said)?).stderr(log);
         let child = own.spawn().map_err(said)?;
         Ok(Job { command: own, child })

@@ -11,7 +11,7 @@ use super::job::{Job, said};
 
 const RECORDS_PER_SECOND: &str = "300";
 /// Longer than any of the jobs needs to go on after a fault.
-const PATIENCE: Duration = Duration::from_secs(300);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The program that writes a job's input and checks its output (`tests/ecosystem/judge`).
 pub struct Judge {
@@ -23,8 +23,8 @@ pub struct Judge {
 }
 
 impl Judge {
-    pub fn start(bootstrap: &str, input: &str, output: &str, folder: &Path) -> Result<Judge, String> {
-        let log = File::create(folder.join("judge.log")).map_err(said)?;
+    pub fn start(bootstrap: &str, input: &str, output: &str, directory: &Path) -> Result<Judge, String> {
+        let log = File::create(directory.join("judge.log")).map_err(said)?;
         let mut command = java("ecosystem/judge", "Judge", "-Xmx128m")?;
         command.args([bootstrap, input, output, RECORDS_PER_SECOND]);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);
@@ -58,7 +58,7 @@ impl Judge {
     /// Checks what the job wrote until it ended, and returns the number of records in its output.
     pub fn finish(mut self) -> Result<u64, String> {
         self.commands = None;
-        while !self.next_line(PATIENCE)?.starts_with("exact ") {}
+        while !self.next_line(WAIT_TIMEOUT)?.starts_with("exact ") {}
         Ok(self.seen)
     }
 
@@ -67,7 +67,7 @@ impl Judge {
         let mut last_progress = Instant::now();
         loop {
             let before = self.seen;
-            let line = self.next_line(PATIENCE.saturating_sub(last_progress.elapsed()))?;
+            let line = self.next_line(WAIT_TIMEOUT.saturating_sub(last_progress.elapsed()))?;
             if self.seen > before {
                 last_progress = Instant::now();
             }
@@ -82,7 +82,7 @@ impl Judge {
         let line = self.lines.recv_timeout(at_most).map_err(|error| {
             let counts = format!("{} of {} records", self.seen, self.written);
             match error {
-                mpsc::RecvTimeoutError::Timeout => timed_out(&format!("more output than {counts}"), PATIENCE),
+                mpsc::RecvTimeoutError::Timeout => timed_out(&format!("more output than {counts}"), WAIT_TIMEOUT),
                 mpsc::RecvTimeoutError::Disconnected => format!("the output is wrong after {counts}: see judge.log"),
             }
         })?;

@@ -11,7 +11,7 @@ mod judge;
 use std::fs;
 use std::path::Path;
 
-use raftsman_testkit::{ClusterOptions, Need, PATIENCE, ProcessCluster, apache_kafka, java, require, target};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, apache_kafka, java, require, target};
 
 use fault::Kill;
 use job::Job;
@@ -21,7 +21,7 @@ use judge::Judge;
 struct JobCase {
     name: &'static str,
     /// The folder of its sources.
-    folder: &'static str,
+    directory: &'static str,
     /// The class with its `main`. The arguments are the bootstrap servers and a folder for its
     /// files.
     class: &'static str,
@@ -37,13 +37,13 @@ const STREAMS: JobCase = case("streams", "streams", "WordCount", INPUT, OUTPUT, 
 
 const fn case(
     name: &'static str,
-    folder: &'static str,
+    directory: &'static str,
     class: &'static str,
     input: (&'static str, &'static str),
     output: (&'static str, &'static str),
     memory: &'static str,
 ) -> JobCase {
-    JobCase { name, folder, class, input, output, memory }
+    JobCase { name, directory, class, input, output, memory }
 }
 
 #[test]
@@ -86,21 +86,21 @@ impl JobCase {
     fn run(&self, faults: &[Kill]) {
         require(&[Need::Jdk]);
         let kafka = std::env::var_os("RAFTSMAN_ON_KAFKA").map(|_| apache_kafka().expect("Kafka can be installed"));
-        let folder = target().join("ecosystem").join(self.name);
-        if folder.exists() {
-            fs::remove_dir_all(&folder).expect("the last run's folder can be removed");
+        let directory = target().join("ecosystem").join(self.name);
+        if directory.exists() {
+            fs::remove_dir_all(&directory).expect("the last run's folder can be removed");
         }
-        fs::create_dir_all(&folder).expect("a folder can be made");
+        fs::create_dir_all(&directory).expect("a folder can be made");
         let mut cluster = ProcessCluster::start(&ClusterOptions::for_java_clients(3, kafka.as_deref()));
         let faults = std::env::var_os("RAFTSMAN_ECOSYSTEM_QUICK").map_or(faults, |_| Kill::QUICK);
-        let result = self.play(&mut cluster, &folder, faults);
-        cluster.keep_logs(&folder).expect("the logs can be written");
+        let result = self.play(&mut cluster, &directory, faults);
+        cluster.keep_logs(&directory).expect("the logs can be written");
         if let Err(error) = result {
-            panic!("{error}\nthe logs are in {}", folder.display());
+            panic!("{error}\nthe logs are in {}", directory.display());
         }
     }
 
-    fn play(&self, cluster: &mut ProcessCluster, folder: &Path, faults: &[Kill]) -> Result<(), String> {
+    fn play(&self, cluster: &mut ProcessCluster, directory: &Path, faults: &[Kill]) -> Result<(), String> {
         for (kind, topic) in [self.input, self.output] {
             if matches!(kind, "transactions" | "topic") {
                 // A file has one reader, whose records stay in order only in one partition.
@@ -109,14 +109,14 @@ impl JobCase {
             }
         }
         let place = |(kind, name): (&str, &str)| match kind {
-            "file" | "folder" => format!("{kind}:{}", folder.join(name).display()),
+            "file" | "folder" => format!("{kind}:{}", directory.join(name).display()),
             _ => format!("{kind}:{name}"),
         };
         let bootstrap = cluster.bootstrap_servers();
-        let mut judge = Judge::start(&bootstrap, &place(self.input), &place(self.output), folder)?;
+        let mut judge = Judge::start(&bootstrap, &place(self.input), &place(self.output), directory)?;
         let mut job = Job::start(
-            java(&format!("ecosystem/{}", self.folder), self.class, self.memory)?.arg(&bootstrap).arg(folder),
-            folder,
+            java(&format!("ecosystem/{}", self.directory), self.class, self.memory)?.arg(&bootstrap).arg(directory),
+            directory,
         )?;
         judge.wait_for_output(&mut job)?;
         let topic = if self.output.0 == "topic" { self.output.1 } else { self.input.1 };
@@ -125,7 +125,7 @@ impl JobCase {
             println!("  {:<44} the job went on after {seconds:.1} s", fault.name());
         }
         judge.complete(&mut job)?;
-        job.stop(PATIENCE)?;
+        job.stop(WAIT_TIMEOUT)?;
         println!("  exact: {} records", judge.finish()?);
         Ok(())
     }

@@ -35,7 +35,7 @@ fn the_chart_passes_lint_and_always_renders_the_same() {
 
 #[test]
 #[ignore = "needs Helm"]
-fn http_has_no_logins_only_where_clients_have_none() {
+fn http_has_no_authentications_only_where_clients_have_none() {
     require(&[Need::Helm]);
     for (values, open) in [
         ("replicas=3", 3),

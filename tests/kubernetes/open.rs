@@ -1,6 +1,6 @@
 //! The life of a cluster without logins.
 
-use raftsman_testkit::{Access, PATIENCE, Tools, wait_until, wait_until_some};
+use raftsman_testkit::{Access, Tools, WAIT_TIMEOUT, wait_until, wait_until_some};
 
 use super::rig::{
     MACHINE, SERVICE, assert_has, check_load, check_pods, helm_test, in_kubernetes, install, of_pods, run, scale_down,
@@ -26,7 +26,7 @@ fn pods_are_upgraded_deleted_scaled_and_reinstalled_without_a_loss() {
         check_pods();
         run(&format!("kubectl delete {pod} && kubectl wait --for create {pod}"));
         run(&format!("kubectl wait --for condition=Ready {pod} --timeout 2m"));
-        load.wait_for_acks(100, PATIENCE);
+        load.wait_for_acks(100, WAIT_TIMEOUT);
         tools.wait_until_in_sync("orders", 3);
 
         let before = of_pods(".metadata.uid");
@@ -35,7 +35,7 @@ fn pods_are_upgraded_deleted_scaled_and_reinstalled_without_a_loss() {
         tools.run("balance", &["--execute"]).unwrap();
         assert_has(&upgrade("controllers=5").unwrap_err(), "the cluster has controllers=3");
         scale_down(4);
-        wait_until("a cluster that does not miss broker 4", PATIENCE, || tools.run("health", &[]).is_ok());
+        wait_until("a cluster that does not miss broker 4", WAIT_TIMEOUT, || tools.run("health", &[]).is_ok());
         check_load(load);
 
         reinstall_on_volumes_of_root(&tools);
@@ -60,7 +60,7 @@ fn an_update_waits_for_replication(tools: &Tools) {
     let ready = "curl --silent --max-time 2 kafka-2.kafka-nodes.default.svc.cluster.local:8080/ready || true; sleep 1";
     // More answers than `dnsCacheSeconds` and a probe take.
     for _ in 0..10 {
-        wait_until("the new pod to be catching up", PATIENCE, || run(ready).contains("still catching up"));
+        wait_until("the new pod to be catching up", WAIT_TIMEOUT, || run(ready).contains("still catching up"));
     }
     assert_eq!(of_pods(".metadata.uid")[..2], before[..2]);
     alter("--alter --broker-defaults --delete-config leader.replication.throttled.rate");
@@ -69,12 +69,12 @@ fn an_update_waits_for_replication(tools: &Tools) {
 }
 
 fn the_new_values_are_in_force(tools: &Tools) {
-    let partitions = wait_until_some("the setting", PATIENCE, || {
+    let partitions = wait_until_some("the setting", WAIT_TIMEOUT, || {
         tools.ask(async |client| client.broker_config(0, "num.partitions").await).ok()
     });
     assert_eq!(partitions.as_deref(), Some("7"));
     let outside = Tools::at(format!("{MACHINE}:30092"));
-    let brokers = wait_until_some("the NodePort", PATIENCE, || {
+    let brokers = wait_until_some("the NodePort", WAIT_TIMEOUT, || {
         outside.ask(async |client| Ok(client.describe_topics(None).await?.brokers)).ok()
     });
     let found: Vec<_> = brokers.values().map(|it| (it.host.as_str(), it.port, it.rack.as_deref())).collect();

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use raftsman_testkit::{
-    Access, Load, LoadOptions, Need, PATIENCE, Tools, crash_in, execute, installed_clients, raftsman_binary,
+    Access, Load, LoadOptions, Need, Tools, WAIT_TIMEOUT, crash_in, execute, installed_clients, raftsman_binary,
     report_crash, repository, require, target,
 };
 
@@ -85,10 +85,10 @@ pub fn helm_test() {
 /// Scaling down is refused at first, and works after the command that the refusal names.
 pub fn scale_down(replicas: usize) {
     let (values, before) = (format!("replicas={replicas}"), of_pods(".metadata.uid"));
-    let refusal = upgrade(&values).expect_err("the last broker holds replicas");
-    assert_has(&refusal, &format!("broker {replicas} holds"));
+    let rejection = upgrade(&values).expect_err("the last broker holds replicas");
+    assert_has(&rejection, &format!("broker {replicas} holds"));
     assert_eq!(of_pods(".metadata.uid"), before);
-    let drain = &refusal[refusal.find("kubectl").expect("a command")..];
+    let drain = &rejection[rejection.find("kubectl").expect("a command")..];
     run(drain.split_inclusive("--execute").next().expect("a command"));
     upgrade(&values).expect("the broker is empty");
     run(&format!("kubectl wait --for delete pod/kafka-{replicas} --timeout 2m"));
@@ -118,12 +118,12 @@ pub fn start_load(access: &Access) -> Load {
     let mut options = LoadOptions { in_flight_max: 5, ..LoadOptions::new("orders", 6) };
     options.producer.linger = Duration::from_millis(100);
     let load = Load::start(access, options);
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     load
 }
 
 pub fn check_load(load: Load) {
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     let report = load.stop_and_check();
     eprintln!("{} records, the longest wait was {:?}", report.history.len(), report.longest_wait);
 }

@@ -1,6 +1,6 @@
 //! Moving one application at a time, while the link goes on copying for the others.
 
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 
 use super::rig::{GROUP, assert_has, start};
 
@@ -13,7 +13,7 @@ fn a_promoted_topic_stays_in_the_account_until_the_link_is_deleted() {
     old.commit("orders", 1);
     new.follow(&old, "--exclude-topics scr.*");
     new.promote("--topic invoices");
-    wait_until("the group's offset", PATIENCE, || new.committed("orders") == Some(1));
+    wait_until("the group's offset", WAIT_TIMEOUT, || new.committed("orders") == Some(1));
     new.commit("orders", 3);
     new.wait_for_output("link describe", "Groups in scope: 1 moved");
     destination.tools().delete_topic("invoices");
@@ -55,7 +55,7 @@ fn a_commit_on_a_standby_is_replaced_or_reported() {
     old.commit("orders", 2);
     new.follow(&old, "");
     let wait_for_offset =
-        |offset| wait_until("the group's offset", PATIENCE, || new.committed("orders") == Some(offset));
+        |offset| wait_until("the group's offset", WAIT_TIMEOUT, || new.committed("orders") == Some(offset));
     wait_for_offset(2);
     new.commit("orders", 0);
     wait_for_offset(2);

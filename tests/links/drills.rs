@@ -3,7 +3,7 @@
 use raftsman_client::{
     ConsumerOptions, GroupConsumer, GroupOptions, OffsetAt, OffsetReset, Producer, ProducerOptions, ProducerRecord,
 };
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
 
 use super::rig::{COMPACTED, End, SETTINGS, Side, assert_has, at, record, start};
 use crate::cluster::registry::rig::RegistryCluster;
@@ -15,7 +15,9 @@ fn copied_bytes(side: &Side, link: &str) -> i64 {
 #[track_caller]
 fn assert_same(first: &Side, second: &Side, topic: &str) {
     let at = at(topic, 0);
-    wait_until("the copy", PATIENCE, || first.offset(&at, OffsetAt::Latest) == second.offset(&at, OffsetAt::Latest));
+    wait_until("the copy", WAIT_TIMEOUT, || {
+        first.offset(&at, OffsetAt::Latest) == second.offset(&at, OffsetAt::Latest)
+    });
     for read_committed in [true, false] {
         assert_eq!(first.records(&at, read_committed), second.records(&at, read_committed), "{topic}");
     }
@@ -76,7 +78,7 @@ fn drill_and_fail_back(nodes: usize) {
         new.assert_read_only("orders");
         let local = new.call(async |client| client.committed_offsets("local").await).expect("offsets are readable");
         assert_eq!((new.committed("orders"), local[&at("orders", 0)].offset), (Some(1), end));
-        wait_until("the source's schema", PATIENCE, || schema(&standby, id) == schema(&primary, id));
+        wait_until("the source's schema", WAIT_TIMEOUT, || schema(&standby, id) == schema(&primary, id));
         assert_eq!(standby.ask(1, "GET", "/subjects/drill/versions", "").0, 404);
         // Any replica can lead next.
         for node in 1..=nodes as i32 {
@@ -84,7 +86,7 @@ fn drill_and_fail_back(nodes: usize) {
             standby.cluster.start_nodes();
             assert_same(&old, &new, "orders");
         }
-        wait_until("a healthy standby", PATIENCE, || new.try_run("health").is_ok());
+        wait_until("a healthy standby", WAIT_TIMEOUT, || new.try_run("health").is_ok());
     }
     fail_over_and_back(&mut primary, &standby);
 }
@@ -150,7 +152,7 @@ fn remove_and_restore(nodes: usize) {
     new.write("moved", "production");
     new.write("state", "3a");
     new.compact("state");
-    wait_until("the key's compaction", PATIENCE, || !new.read("state").contains("1a"));
+    wait_until("the key's compaction", WAIT_TIMEOUT, || !new.read("state").contains("1a"));
     new.delete_records("purged", 1);
     new.run("kafka-configs --alter --topic purged --add-config max.message.bytes=5000");
     new.run("kafka-topics --alter --topic wider --partitions 2");
@@ -175,7 +177,7 @@ fn remove_and_restore(nodes: usize) {
     assert_has(&new.run("topics deleted"), &["taken", "wider"]);
     new.promote("");
     for id in (1..=nodes as i32).filter(|_| nodes > 1) {
-        wait_until("all replicas", PATIENCE, || new.try_run("health").is_ok());
+        wait_until("all replicas", WAIT_TIMEOUT, || new.try_run("health").is_ok());
         destination.kill_and_wait_until_missed(id, "state");
         topics.iter().for_each(|topic| assert_same(&old, &new, topic));
         destination.start_nodes();
@@ -198,7 +200,7 @@ fn a_rewind_waits_for_consumers_of_the_diverged_records_and_can_be_failed_over()
     let options = ConsumerOptions { offset_reset: OffsetReset::Earliest, ..Default::default() };
     let consumed = new.call(async |client| {
         let mut consumer = GroupConsumer::new(client, vec!["orders".into()], group, options);
-        consumer.poll(PATIENCE).await?.iter().for_each(|record| consumer.processed(record));
+        consumer.poll(WAIT_TIMEOUT).await?.iter().for_each(|record| consumer.processed(record));
         consumer.commit().await?;
         let side = Side(new.0.clone());
         let waiting =
@@ -234,7 +236,7 @@ fn a_tiered_topic_is_replaced_only_if_its_diverged_records_were_uploaded() {
     new.follow(&old, "");
     new.run("kafka-configs --alter --topic orders --add-config remote.storage.enable=true");
     let wait_for_upload = |offset: i64| {
-        wait_until("the upload", PATIENCE, || {
+        wait_until("the upload", WAIT_TIMEOUT, || {
             let listed =
                 new.call(async |client| Ok(client.list_offsets([orders.clone()], OffsetAt::LatestTiered).await));
             matches!(listed.unwrap()[&orders], Ok(Some(last)) if last.offset >= offset)

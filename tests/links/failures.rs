@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use raftsman_testkit::{PATIENCE, execute};
+use raftsman_testkit::{WAIT_TIMEOUT, execute};
 
 use super::rig::{COMPACTED, End, assert_has, start};
 
@@ -61,7 +61,7 @@ fn a_source_that_returns_from_an_old_disk_image_is_detected() {
     let write_both = |values| ["shorter", "rewritten"].map(|topic| old.write(topic, values));
     let (data, image) = (source.node(1).data(), source.node(1).directory().join("image"));
     write_both("a");
-    source.node(1).stop(PATIENCE);
+    source.node(1).stop(WAIT_TIMEOUT);
     execute(Command::new("cp").arg("-a").arg(&data).arg(&image)).unwrap();
     source.start_nodes();
     write_both("b c");

@@ -1,6 +1,6 @@
 //! Offsets that groups commit on the destination while its topics follow, or during a drill.
 
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 
 use super::rig::{GROUP, assert_has, start};
 use super::streams::share;
@@ -13,7 +13,7 @@ fn a_rewind_removes_the_offsets_of_a_drill_but_not_those_of_a_moved_group() {
     new.follow(&old, "");
     new.wait_for_row("unread 0 following 3");
     new.wait_for_row("orders 0 following 3");
-    wait_until("the group's offset", PATIENCE, || new.committed("orders") == Some(1));
+    wait_until("the group's offset", WAIT_TIMEOUT, || new.committed("orders") == Some(1));
     assert!(!new.run("link failover east").contains("FENCED"));
     ["orders", "unread"].iter().for_each(|topic| new.commit(topic, 3));
     new.run("link rewind east");
@@ -56,7 +56,7 @@ fn neither_a_partial_promotion_nor_a_restart_turns_a_problem_into_a_moved_group(
         let printed = new.try_run("link promote east --topic orders --dry-run").expect_err("the group is ahead");
         assert_has(&printed, &[expected]);
     };
-    wait_until("the group's offset", PATIENCE, || new.committed("orders") == Some(1));
+    wait_until("the group's offset", WAIT_TIMEOUT, || new.committed("orders") == Some(1));
     new.commit("orders", 3);
     assert_problem("offset 3 here, but only 1");
     new.promote("--topic invoices");

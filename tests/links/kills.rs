@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use raftsman_client::{ConsumerOptions, ConsumerRecord, GroupConsumer, GroupOptions, OffsetAt, OffsetReset};
 use raftsman_testkit::{
-    ClusterOptions, ENDS_WITH_PARENT, NEWEST_KAFKA, Need, PATIENCE, ProcessCluster, ProcessNode, apache_kafka_release,
-    require, wait_until,
+    ClusterOptions, ENDS_WITH_PARENT, NEWEST_KAFKA, Need, ProcessCluster, ProcessNode, WAIT_TIMEOUT,
+    apache_kafka_release, require, wait_until,
 };
 
 use super::rig::{COMPACTED, End, GROUP, SETTINGS, Side, at};
@@ -33,8 +33,8 @@ fn kafka_4_4_three_nodes() {
 #[ignore = "long: restarts three nodes of Kafka"]
 fn kafka_3_9_with_zookeeper() {
     let mut source = prepare_kafka("3.9.1", 3);
-    let folder = tempfile::tempdir().unwrap();
-    let zookeeper = start_zookeeper(&source.nodes[0], folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let zookeeper = start_zookeeper(&source.nodes[0], directory.path());
     for node in &mut source.nodes {
         node.unset("controller.quorum.voters");
         node.set("listeners", &format!("PLAINTEXT://{}", node.client_address));
@@ -79,10 +79,10 @@ pub fn prepare_kafka(release: &str, nodes: usize) -> ProcessCluster {
 }
 
 /// Runs the ZooKeeper server that is among a broker's jars.
-fn start_zookeeper(broker: &ProcessNode, folder: &Path) -> ProcessNode {
+fn start_zookeeper(broker: &ProcessNode, directory: &Path) -> ProcessNode {
     let address = broker.free_address();
-    let mut node = ProcessNode::new(0, address, folder.to_owned(), Vec::new());
-    node.set("dataDir", &folder.display().to_string());
+    let mut node = ProcessNode::new(0, address, directory.to_owned(), Vec::new());
+    node.set("dataDir", &directory.display().to_string());
     node.set("clientPortAddress", &address.ip().to_string());
     node.set("clientPort", &address.port().to_string());
     node.set("admin.enableServer", "false");
@@ -97,7 +97,7 @@ fn start_zookeeper(broker: &ProcessNode, folder: &Path) -> ProcessNode {
         &jars,
         "org.apache.zookeeper.server.ZooKeeperServerMain",
     ]);
-    wait_until("ZooKeeper to listen", PATIENCE, || TcpStream::connect(address).is_ok());
+    wait_until("ZooKeeper to listen", WAIT_TIMEOUT, || TcpStream::connect(address).is_ok());
     node
 }
 
@@ -122,7 +122,7 @@ fn migrate(mut source: ProcessCluster) {
         let wait_for_writes = || {
             rounds.try_iter().for_each(drop);
             for _ in 0..3 {
-                rounds.recv_timeout(2 * PATIENCE).expect("the source accepts writes");
+                rounds.recv_timeout(2 * WAIT_TIMEOUT).expect("the source accepts writes");
             }
         };
         let nodes = source.nodes.len();
@@ -167,7 +167,7 @@ fn write_rounds(source: &Side, rounds: &Sender<()>) {
         match written {
             Ok(()) if rounds.send(()).is_err() => return,
             Ok(()) => last_success = Instant::now(),
-            Err(error) => assert!(last_success.elapsed() < 2 * PATIENCE, "{error}"),
+            Err(error) => assert!(last_success.elapsed() < 2 * WAIT_TIMEOUT, "{error}"),
         }
         std::thread::sleep(Duration::from_millis(200));
     }
@@ -181,7 +181,7 @@ fn consume(side: &Side, count: usize) -> Vec<ConsumerRecord> {
         let mut consumer = GroupConsumer::new(client, vec!["orders".into()], group, options);
         let mut consumed = Vec::new();
         while consumed.len() < count {
-            let records = consumer.poll(PATIENCE).await?;
+            let records = consumer.poll(WAIT_TIMEOUT).await?;
             assert!(!records.is_empty(), "the group received {} of {count} records", consumed.len());
             for record in records.into_iter().take(count - consumed.len()) {
                 consumer.processed(&record);

@@ -7,7 +7,7 @@ use raftsman_client::{
     ReadRequest, TransactionOptions, TransactionalProducer,
 };
 use raftsman_testkit::{
-    Access, ClusterOptions, PATIENCE, ProcessCluster, RunningCommand, Tools, try_wait_until, wait_until,
+    Access, ClusterOptions, ProcessCluster, RunningCommand, Tools, WAIT_TIMEOUT, try_wait_until, wait_until,
 };
 use raftsman_types::{ErrorCode, TopicPartition};
 
@@ -84,7 +84,7 @@ impl Side {
     #[track_caller]
     pub fn wait_for_output(&self, line: &str, expected: &str) -> String {
         let mut printed = String::new();
-        let waited = try_wait_until(expected, PATIENCE, || {
+        let waited = try_wait_until(expected, WAIT_TIMEOUT, || {
             std::thread::sleep(Duration::from_millis(if printed.is_empty() { 0 } else { 100 }));
             printed = self.try_run(line).unwrap_or_else(|error| error);
             has(&printed, expected)
@@ -100,7 +100,7 @@ impl Side {
 
     #[track_caller]
     pub fn promote(&self, flags: &str) -> String {
-        self.run(&format!("link promote {LINK} --timeout-ms {} {flags}", PATIENCE.as_millis()))
+        self.run(&format!("link promote {LINK} --timeout-ms {} {flags}", WAIT_TIMEOUT.as_millis()))
     }
 
     /// Waits for a row of `describe`: topic, partition, state, copied offset, source end and lag, or a prefix of these.
@@ -112,7 +112,7 @@ impl Side {
     pub fn failing_health_check(&self) -> String {
         let mut health =
             RunningCommand::start(&["health", "--bootstrap-server", &self.0.servers, "--timeout-ms", "60000"], |_| {});
-        assert_eq!(health.wait(PATIENCE).code(), Some(1));
+        assert_eq!(health.wait(WAIT_TIMEOUT).code(), Some(1));
         health.output()
     }
 
@@ -154,7 +154,7 @@ impl Side {
         self.call(async |client| {
             let options = TransactionOptions {
                 transactional_id: "writer".to_owned(),
-                timeout: 5 * PATIENCE,
+                timeout: 5 * WAIT_TIMEOUT,
                 ..Default::default()
             };
             let mut producer = TransactionalProducer::start(client, options).await?;
@@ -206,7 +206,7 @@ impl Side {
 
     pub fn delete_records(&self, topic: &str, before: i64) {
         let at = at(topic, 0);
-        wait_until("records to be deleted", PATIENCE, || {
+        wait_until("records to be deleted", WAIT_TIMEOUT, || {
             let deleted = self.call(async |client| {
                 client.delete_records(&[(at.clone(), before)].into()).await.remove(&at).expect("a result")
             });
@@ -222,7 +222,7 @@ impl Side {
     /// Overwrites a key of partition 0 until compaction has left a gap after the current end.
     pub fn compact(&self, topic: &str) {
         let end = self.offset(&at(topic, 0), OffsetAt::Latest);
-        wait_until("compaction", PATIENCE, || {
+        wait_until("compaction", WAIT_TIMEOUT, || {
             self.write(topic, "z z z");
             std::thread::sleep(Duration::from_millis(100));
             self.records(&at(topic, 0), false).iter().all(|record| record.offset != end)

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkProperty};
 use raftsman_testkit::{
-    Access, ClusterOptions, Identity, PATIENCE, ProcessCluster, Protection, RunningCommand, wait_until,
+    Access, ClusterOptions, Identity, ProcessCluster, Protection, RunningCommand, WAIT_TIMEOUT, wait_until,
 };
 
 use super::rig::{GROUP, SETTINGS, Side, assert_has, start};
@@ -62,7 +62,7 @@ fn read_permissions_suffice_and_the_password_is_in_no_output_log_or_backup() {
     let is_in_backup = |text: &str| {
         Command::new("grep").args(["-rqF", "--", text]).arg(bucket.path()).status().expect("grep runs").success()
     };
-    wait_until("a backup with the mirror topic", PATIENCE, || is_in_backup("orders"));
+    wait_until("a backup with the mirror topic", WAIT_TIMEOUT, || is_in_backup("orders"));
     printed += &new.promote("");
     assert_eq!((new.read("orders").as_str(), new.committed("orders")), ("0:a 1:b", Some(1)));
 
@@ -86,7 +86,7 @@ fn a_key_or_a_reference_keeps_the_password_off_the_destinations_disk() {
         &format!("{create} --bootstrap-server {}", new.0.servers).split(' ').collect::<Vec<_>>(),
         |_| {},
     );
-    assert!(command.wait(PATIENCE).success());
+    assert!(command.wait(WAIT_TIMEOUT).success());
     assert_has(&command.output(), &["without effect on the link: line"]);
     assert!(!command.output().contains(password) && !command.output().contains("unencrypted"));
     assert_has(&new.run(&create), &["already exists"]);
@@ -138,7 +138,7 @@ fn acls_follow_over_mtls_and_managing_a_link_needs_permissions() {
     new.wait_for_output("kafka-acls --list", "User:copied");
     new.wait_for_output("kafka-configs --describe --user copied", "12345");
     old.run(&format!("kafka-acls --remove {}", acl("copied")));
-    wait_until("the ACL's removal", PATIENCE, || !new.run("kafka-acls --list").contains("User:copied"));
+    wait_until("the ACL's removal", WAIT_TIMEOUT, || !new.run("kafka-acls --list").contains("User:copied"));
     assert_has(&new.run("kafka-acls --list"), &["User:local"]);
 
     let assert_denied = |line: &str, permission| assert_has(&user.try_run(line).expect_err(line), &[permission]);
@@ -155,7 +155,7 @@ fn acls_follow_over_mtls_and_managing_a_link_needs_permissions() {
 }
 
 #[test]
-fn a_link_does_not_use_the_login_in_the_brokers_jaas_file() {
+fn a_link_does_not_use_the_authentication_in_the_brokers_jaas_file() {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &SETTINGS));
     let file = tempfile::NamedTempFile::new().unwrap();
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule";

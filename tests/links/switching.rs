@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, http, wait_until};
 
 use super::rig::{End, LINK, SETTINGS, Side, assert_has, at, start};
 use crate::cluster::registry::rig::{RegistryCluster, record_named};
@@ -36,7 +36,7 @@ fn topics_settings_and_offsets_follow_until_their_promotion() {
     new.wait_for_row("later 0 following 2");
     new.wait_for_row("orders 1 following 0");
     new.wait_for_output("kafka-get-offsets --topic orders --time earliest", "orders:0:1");
-    wait_until("the group's offset", PATIENCE, || new.committed("orders") == Some(2));
+    wait_until("the group's offset", WAIT_TIMEOUT, || new.committed("orders") == Some(2));
 
     new.run("link pause east");
     assert_has(&new.run("link pause east"), &["nothing to change"]);
@@ -110,7 +110,7 @@ fn a_dead_source_is_visible_and_a_failover_aborts_its_transactions() {
     let new = Side(destination.access());
     let wait_for_lag = |lag: &str| {
         let sample = format!("raftsman_link_lag_offsets{{link=\"east\",topic=\"orders\"}} {lag}\n");
-        wait_until(&sample, PATIENCE, || http::get(metrics, "/metrics").contains(&sample));
+        wait_until(&sample, WAIT_TIMEOUT, || http::get(metrics, "/metrics").contains(&sample));
     };
     old.create_topic("orders", 2, &[]);
     old.transact(2, "committed", End::Commit).unwrap();
@@ -151,7 +151,7 @@ fn the_registry_follows_and_is_read_only_until_the_promotion() {
     let first = source.register("orders-value", "AVRO", r#""string""#);
     new.follow(&Side(source.cluster.access()), "--topics orders");
     let schema = |registry: &RegistryCluster, id| registry.ask(1, "GET", &format!("/schemas/ids/{id}"), "");
-    wait_until("the schema", PATIENCE, || schema(&destination, first) == schema(&source, first));
+    wait_until("the schema", WAIT_TIMEOUT, || schema(&destination, first) == schema(&source, first));
     let (status, response) = destination.ask(1, "POST", "/subjects/new/versions", &record_named("New"));
     assert!((400..500).contains(&status) && response.to_string().contains(LINK), "{status} {response}");
 
@@ -170,7 +170,7 @@ fn a_copy_of_a_copy_keeps_its_transactions_and_the_first_cluster_can_follow_agai
     second.follow(&first, "");
     third.follow(&second, "");
     third.wait_for_row("orders 0 following 4");
-    wait_until("the group's offset", PATIENCE, || third.committed("orders") == Some(3));
+    wait_until("the group's offset", WAIT_TIMEOUT, || third.committed("orders") == Some(3));
 
     second.promote("");
     second.transact(1, "two", End::Commit).unwrap();

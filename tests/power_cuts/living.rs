@@ -6,18 +6,18 @@ use std::fmt;
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, ClientOptions, Found, History, NewTopic, Verdict};
-use raftsman_testkit::{Load, LoadOptions, PATIENCE, key_of, read_log, wait_until};
+use raftsman_testkit::{Load, LoadOptions, WAIT_TIMEOUT, key_of, read_log, wait_until};
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
 
 use super::machines::Machines;
 
 /// How long a new leader may take until consumers can read all acknowledged records from it.
-const LOSS_PATIENCE: Duration = Duration::from_secs(5);
+const LOSS_TIMEOUT: Duration = Duration::from_secs(5);
 const KEYS: usize = 7;
 const VALUE_BYTES: usize = 300;
 /// More than a record and its batch take in the log in addition to the record's value.
-const OVERHEAD_BYTES_MAX: usize = 120;
+const MAX_OVERHEAD_BYTES: usize = 120;
 const RETENTION_BYTES: usize = 30_000;
 /// The index of a segment has few entries, one for each KiB, so that a segment is full after about
 /// six KiB.
@@ -88,20 +88,20 @@ impl ShrinkingTopic {
 
     /// Waits until one of these nodes has started to remove old records.
     pub fn wait_until_records_go(&self, machines: &Machines, nodes: &[usize]) {
-        let folder = format!("{}-0", self.name);
+        let directory = format!("{}-0", self.name);
         let has_deleted = |at: &usize| {
-            let files = std::fs::read_dir(machines.data_of(*at).join(&folder)).into_iter().flatten().flatten();
+            let files = std::fs::read_dir(machines.data_of(*at).join(&directory)).into_iter().flatten().flatten();
             files.map(|file| file.path()).any(|path| path.extension().is_some_and(|suffix| suffix == "deleted"))
         };
-        wait_until(&format!("segments of {} to be deleted", self.name), PATIENCE, || nodes.iter().any(has_deleted));
+        wait_until(&format!("segments of {} to be deleted", self.name), WAIT_TIMEOUT, || nodes.iter().any(has_deleted));
     }
 
     /// Waits for further acks, stops the load, and compares the log with the acknowledged records.
     pub fn finish(self, bootstrap: &str) -> TopicReport {
-        self.load.wait_for_acks(50, PATIENCE);
+        self.load.wait_for_acks(50, WAIT_TIMEOUT);
         let report = self.load.stop();
         let runtime = Runtime::new().expect("a runtime can be made");
-        let give_up = Instant::now() + LOSS_PATIENCE;
+        let give_up = Instant::now() + LOSS_TIMEOUT;
         loop {
             let read = runtime.block_on(read(bootstrap, &self.name, self.removal));
             let judged = match read {
@@ -124,7 +124,7 @@ impl ShrinkingTopic {
 
 /// Reads all records, and the log start offset.
 async fn read(bootstrap: &str, topic: &str, removal: Removal) -> Result<(Vec<Found>, i64), ClientError> {
-    let mut found = read_log(bootstrap, topic, 1, PATIENCE).await?;
+    let mut found = read_log(bootstrap, topic, 1, WAIT_TIMEOUT).await?;
     found.iter_mut().for_each(|record| record.name.truncate(record.name.trim_end().len()));
     if removal == Removal::Compacted {
         return Ok((found, 0));
@@ -152,7 +152,7 @@ fn judge(removal: Removal, history: &History, found: &[Found], log_start: i64) -
             if first != Some(log_start) {
                 return Err(format!("the log starts at {log_start}, its first record is at {first:?}"));
             }
-            if log_start > 0 && found.len() * (VALUE_BYTES + OVERHEAD_BYTES_MAX) < RETENTION_BYTES {
+            if log_start > 0 && found.len() * (VALUE_BYTES + MAX_OVERHEAD_BYTES) < RETENTION_BYTES {
                 return Err(format!("only {} records are left, from {log_start} on", found.len()));
             }
         }

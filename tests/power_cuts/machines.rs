@@ -78,11 +78,11 @@ impl Machines {
     /// Copies the nodes' data and output to the folder `RAFTSMAN_POWER_CUT_EVIDENCE`, if that is
     /// set.
     pub fn keep_evidence(&self, name: &str) {
-        let Some(folder) = std::env::var_os("RAFTSMAN_POWER_CUT_EVIDENCE") else { return };
-        let folder = Path::new(&folder).join(format!("{}-{name}", self.durability));
-        std::fs::create_dir_all(&folder).expect("the folder for evidence can be made");
+        let Some(directory) = std::env::var_os("RAFTSMAN_POWER_CUT_EVIDENCE") else { return };
+        let directory = Path::new(&directory).join(format!("{}-{name}", self.durability));
+        std::fs::create_dir_all(&directory).expect("the folder for evidence can be made");
         for (node, disk) in self.cluster.nodes.iter().zip(&self.disks) {
-            let place = folder.join(format!("node-{}", node.id));
+            let place = directory.join(format!("node-{}", node.id));
             let copied = Command::new("cp").arg("-r").args([disk.path(), &place]).status();
             assert!(copied.is_ok_and(|status| status.success()), "{} cannot be written", place.display());
             std::fs::write(place.join("output.log"), node.output()).expect("evidence can be written");

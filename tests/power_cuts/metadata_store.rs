@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use raftsman_testkit::power::{LoopDisks, freeze};
-use raftsman_testkit::{Need, PATIENCE, require, wait_until};
+use raftsman_testkit::{Need, WAIT_TIMEOUT, require, wait_until};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -40,7 +40,7 @@ fn trial(program: &Path, number: usize) -> Result<(), String> {
     let mut writer = part(program, "write", &disk.path().join("metadata"), &acks).spawn().expect("it can be started");
     let goal = random.random_range(1..600);
     let noted = || std::fs::read(&acks).map_or(0, |bytes| bytes.iter().filter(|byte| **byte == b'\n').count());
-    wait_until("acks of the metadata store", PATIENCE, || ended(&mut writer) || noted() >= goal);
+    wait_until("acks of the metadata store", WAIT_TIMEOUT, || ended(&mut writer) || noted() >= goal);
     std::thread::park_timeout(Duration::from_micros(random.random_range(0..30_000)));
     let was_running = !ended(&mut writer);
     if was_running {

@@ -1,6 +1,6 @@
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{Found, Load, LoadOptions, LoadReport, Need, PATIENCE, require};
+use raftsman_testkit::{Found, Load, LoadOptions, LoadReport, Need, WAIT_TIMEOUT, require};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -116,13 +116,13 @@ fn trial(machines: &mut Machines, number: usize, nodes: &[usize], random: &mut S
     let living: Vec<ShrinkingTopic> =
         removals.iter().map(|removal| ShrinkingTopic::start(machines, number, *removal)).collect();
     living.iter().for_each(|topic| topic.wait_until_records_go(machines, nodes));
-    load.wait_for_acks(random.random_range(1..2000), PATIENCE);
+    load.wait_for_acks(random.random_range(1..2000), WAIT_TIMEOUT);
     std::thread::park_timeout(Duration::from_micros(random.random_range(0..30_000)));
 
     machines.cut(nodes);
     findings.leftovers += machines.power_on(nodes);
 
-    load.wait_for_acks(200, PATIENCE);
+    load.wait_for_acks(200, WAIT_TIMEOUT);
     tools.wait_until_in_sync(&topic, 3);
     living.iter().for_each(|topic| tools.wait_until_in_sync(&topic.name, 3));
     let names: Vec<String> = living.iter().map(|topic| topic.name.clone()).chain([topic.clone()]).collect();

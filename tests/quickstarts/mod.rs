@@ -18,23 +18,25 @@ const INSTALL: &str = "cargo install --locked --path crates/cli";
 fn follow(path: &str) {
     require(&[Need::Python, Need::Namespaces]);
     let document = Document::read(path);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    std::os::unix::fs::symlink(repository().join("examples"), folder.path().join("examples"))
+    let directory = tempfile::tempdir().expect("a temporary folder can be made");
+    std::os::unix::fs::symlink(repository().join("examples"), directory.path().join("examples"))
         .expect("a link can be made");
     let programs =
         [raftsman_binary().parent().expect("it is in a folder").to_owned(), installed_clients().join("venv/bin")];
     let before = std::env::var("PATH").unwrap_or_default();
-    let path_variable = programs.iter().map(|folder| format!("{}:", folder.display())).collect::<String>() + &before;
+    let path_variable =
+        programs.iter().map(|directory| format!("{}:", directory.display())).collect::<String>() + &before;
     let mut shell = Command::new("unshare");
     // With a process group of its own everything that still runs at the end is ended, too.
     shell
         .args(["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "timeout", "600", "bash", "-c"])
         .arg(document.script());
     shell.env("PYTHONPATH", repository().join("packages/python"));
-    let output = shell.current_dir(folder.path()).env("PATH", path_variable).output().expect("a shell can be started");
+    let output =
+        shell.current_dir(directory.path()).env("PATH", path_variable).output().expect("a shell can be started");
     let printed = String::from_utf8_lossy(&output.stdout);
     let errors = String::from_utf8_lossy(&output.stderr);
-    if let Some(crash) = crash_in(&errors).or_else(|| crash_below(folder.path())) {
+    if let Some(crash) = crash_in(&errors).or_else(|| crash_below(directory.path())) {
         report_crash(path, &crash);
     }
     assert!(output.status.success(), "{path}: {}\n{printed}\n{errors}", output.status);
@@ -62,11 +64,11 @@ fn each_cargo_command_of_the_readme_is_run_somewhere() {
 #[ignore = "long: a release build"]
 fn the_readme_installs_a_program() {
     assert!(Document::read("README.md").commands().any(|command| command == INSTALL));
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let directory = tempfile::tempdir().expect("a temporary folder can be made");
     let mut install = Command::new("sh");
-    install.args(["-c", INSTALL]).current_dir(repository()).env("CARGO_INSTALL_ROOT", folder.path());
+    install.args(["-c", INSTALL]).current_dir(repository()).env("CARGO_INSTALL_ROOT", directory.path());
     execute(&mut install).expect("the program is installed");
-    execute(Command::new(folder.path().join("bin/raftsman")).arg("demo")).expect("the program works");
+    execute(Command::new(directory.path().join("bin/raftsman")).arg("demo")).expect("the program works");
 }
 
 #[test]

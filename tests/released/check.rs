@@ -9,7 +9,7 @@ use raftsman_client::{
     Client, ClientError, ClientOptions, Consumer, ConsumerOptions, ConsumerRecord, GroupConsumer, GroupOptions,
     OffsetReset, StartAt, TransactionOptions, TransactionalProducer,
 };
-use raftsman_testkit::{PATIENCE, ProcessCluster, Tools, execute};
+use raftsman_testkit::{ProcessCluster, Tools, WAIT_TIMEOUT, execute};
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
 
@@ -41,10 +41,10 @@ pub fn opens_whole(archive: &Path, content: Content) {
     }
     tools.create_topic("later", 3, 3);
     let load = cluster.load("later", 3);
-    load.wait_for_acks(300, PATIENCE);
+    load.wait_for_acks(300, WAIT_TIMEOUT);
     load.stop_and_check();
     for node in &mut cluster.nodes {
-        assert!(node.stop(PATIENCE).is_some_and(|status| status.success()), "a clean stop");
+        assert!(node.stop(WAIT_TIMEOUT).is_some_and(|status| status.success()), "a clean stop");
         for trouble in ["is renamed", "damaged", "corrupt", " ERROR "] {
             assert!(!node.output().contains(trouble), "{}", node.output());
         }
@@ -54,10 +54,10 @@ pub fn opens_whole(archive: &Path, content: Content) {
 
 /// Extracts the data of each node into the directory of a node of the cluster.
 fn unpack(archive: &Path, cluster: &ProcessCluster) {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    execute(Command::new("tar").arg("-xf").arg(archive).current_dir(folder.path())).expect("the archive unpacks");
+    let dir = tempfile::tempdir().expect("a temporary folder can be made");
+    execute(Command::new("tar").arg("-xf").arg(archive).current_dir(dir.path())).expect("the archive unpacks");
     for node in &cluster.nodes {
-        copy(&folder.path().join(format!("node-{}/data", node.id)), &node.data());
+        copy(&dir.path().join(format!("node-{}/data", node.id)), &node.data());
     }
 }
 
@@ -114,7 +114,7 @@ async fn read(
         }
         Ok::<(), ClientError>(())
     };
-    tokio::time::timeout(PATIENCE, reading).await.expect("the topic can be read to its end")?;
+    tokio::time::timeout(WAIT_TIMEOUT, reading).await.expect("the topic can be read to its end")?;
     Ok(read)
 }
 
@@ -158,7 +158,7 @@ async fn check_coordinators(client: &Client, content: Content) -> Result<(), Cli
 
 fn check_with_tools(tools: &Tools) {
     let run = |tool, line: &str| tools.run(tool, &line.split(' ').collect::<Vec<_>>()).expect("the tool succeeds");
-    let timeout = format!("--timeout-ms {}", PATIENCE.as_millis());
+    let timeout = format!("--timeout-ms {}", WAIT_TIMEOUT.as_millis());
     let assert_has = |topic: &str, values: Vec<String>| {
         let what = format!("--topic {topic} --from-beginning --max-messages {}", values.len());
         let read = run("kafka-console-consumer", &format!("{what} --isolation-level read_committed {timeout}"));
@@ -192,7 +192,7 @@ async fn first_offsets_of_a_member(client: &Client, group: &str) -> Result<Vec<i
         }
         Ok::<(), ClientError>(())
     };
-    tokio::time::timeout(PATIENCE, reading).await.expect("the group reads")?;
+    tokio::time::timeout(WAIT_TIMEOUT, reading).await.expect("the group reads")?;
     consumer.close().await?;
     Ok(first.into_values().collect())
 }
@@ -202,16 +202,16 @@ async fn first_offsets_of_a_member(client: &Client, group: &str) -> Result<Vec<i
 fn replicas_are_alike(cluster: &ProcessCluster) {
     for (topic, partitions) in TOPICS.into_iter().filter(|(topic, _)| *topic != "compacted") {
         for partition in 0..partitions {
-            let folder = |directory: &Path| directory.join(format!("data/{topic}-{partition}"));
-            let folders = cluster.nodes.iter().map(|node| folder(node.directory())).filter(|folder| folder.exists());
-            let contents: Vec<Vec<u8>> = folders.map(|folder| content(&folder)).collect();
+            let dir = |directory: &Path| directory.join(format!("data/{topic}-{partition}"));
+            let directories = cluster.nodes.iter().map(|node| dir(node.directory())).filter(|dir| dir.exists());
+            let contents: Vec<Vec<u8>> = directories.map(|dir| content(&dir)).collect();
             assert_eq!(contents.len(), if topic == "two" { 2 } else { 3 }, "replicas of {topic}-{partition}");
             assert!(contents.windows(2).all(|pair| pair[0] == pair[1]), "replicas of {topic}-{partition} differ");
         }
     }
 }
 
-fn content(folder: &Path) -> Vec<u8> {
+fn content(dir: &Path) -> Vec<u8> {
     let read = |file: &PathBuf| std::fs::read(file).expect("a segment can be read");
-    files(folder, &["log"]).iter().flat_map(read).collect()
+    files(dir, &["log"]).iter().flat_map(read).collect()
 }

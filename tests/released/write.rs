@@ -12,7 +12,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbea
 use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, Subtopology, Topology};
 use raftsman_records::Compression;
 use raftsman_testkit::{
-    ClusterOptions, PATIENCE, ProcessCluster, RELEASES, Tools, execute, released_binary, wait_until,
+    ClusterOptions, ProcessCluster, RELEASES, Tools, WAIT_TIMEOUT, execute, released_binary, wait_until,
 };
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
@@ -60,11 +60,11 @@ fn write_archive(release: &str, is_killed: bool, archive: &Path) {
     if is_killed {
         cluster.kill_all_at_once();
     }
-    cluster.nodes.iter_mut().for_each(|node| _ = node.stop(PATIENCE));
-    let folder = cluster.nodes[0].directory().parent().expect("the nodes are in one folder");
+    cluster.nodes.iter_mut().for_each(|node| _ = node.stop(WAIT_TIMEOUT));
+    let directory = cluster.nodes[0].directory().parent().expect("the nodes are in one folder");
     let mut pack = Command::new("tar");
     pack.args(["--sparse", "--sort=name", "-czf"]).arg(archive).args(["node-1/data", "node-2/data", "node-3/data"]);
-    execute(pack.current_dir(folder)).expect("the archive can be written");
+    execute(pack.current_dir(directory)).expect("the archive can be written");
 }
 
 fn create_topics(tools: &Tools, content: Content) {
@@ -133,7 +133,7 @@ fn write_groups(tools: &Tools, runtime: &Runtime, client: &Client) {
     run("kafka-console-share-consumer", &format!("--group {SHARE_GROUP} --topic queue --max-messages 10"));
     let next = produce(client, Compression::None, [plain("queue", "next".to_owned())].into_iter());
     runtime.block_on(next).expect("the record is taken");
-    wait_until("the groups to be joined", PATIENCE, || runtime.block_on(join_groups(client)).unwrap_or(false));
+    wait_until("the groups to be joined", WAIT_TIMEOUT, || runtime.block_on(join_groups(client)).unwrap_or(false));
     let offsets = BTreeMap::from([(at("two", 0), CONSUMER_GROUP.1)]);
     runtime.block_on(client.alter_offsets(CONSUMER_GROUP.0, &offsets)).expect("the offset is stored");
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftsman_client::ProducerOptions;
-use raftsman_testkit::{Access, Load, LoadOptions, PATIENCE, ProcessCluster, ProcessNode, Protection};
+use raftsman_testkit::{Access, Load, LoadOptions, ProcessCluster, ProcessNode, Protection, WAIT_TIMEOUT};
 
 use crate::cluster::registry::rig::{JSON, RegistryCluster, ask};
 
@@ -17,7 +17,7 @@ const LOG_ONLY: &str = "authorizer.log.only";
 fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
     let registry = RegistryCluster::start(3, &[]);
     let (registry_address, mut cluster) = (registry.address(1), registry.cluster);
-    let status_without_login = || ask(registry_address, JSON, "GET", "/subjects", "").expect("it answers").0;
+    let status_without_authentication = || ask(registry_address, JSON, "GET", "/subjects", "").expect("it answers").0;
     let open = cluster.access();
     for topic in [TOPIC, "before"] {
         cluster.tools().create_topic(topic, 3, 3);
@@ -40,7 +40,7 @@ fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
         cluster.tools().run("kafka-configs", &alter).expect("everybody may still set passwords");
     }
     roll(&mut cluster, &open_load, |node| node.unset(DIAL_PREVIOUS));
-    assert_eq!(status_without_login(), 200);
+    assert_eq!(status_without_authentication(), 200);
 
     cluster.administrator = administrator;
     let load = Load::start(&user, gentle(TOPIC));
@@ -52,11 +52,11 @@ fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
     });
     let anonymous = raftsman_testkit::Tools::at(&open).ask(async |client| client.describe_cluster().await);
     anonymous.expect_err("the listener is closed");
-    assert_eq!(status_without_login(), 401);
+    assert_eq!(status_without_authentication(), 401);
 
     let is_logged =
         || cluster.nodes.iter().any(|node| !node.lines_with(&["kafka-acls", "User:alice", TOPIC]).is_empty());
-    raftsman_testkit::wait_until("a node to log what it would refuse", PATIENCE, is_logged);
+    raftsman_testkit::wait_until("a node to log what it would refuse", WAIT_TIMEOUT, is_logged);
     cluster.allow(Protection::USER, &["--operation", "Read", "--operation", "Write", "--topic", TOPIC]);
     roll(&mut cluster, &load, |node| node.unset(LOG_ONLY));
     let listed = raftsman_testkit::Tools::at(&user).run("kafka-topics", &["--list"]);
@@ -74,12 +74,12 @@ fn gentle(topic: &str) -> LoadOptions {
 fn roll(cluster: &mut ProcessCluster, load: &Load, change: impl Fn(&mut ProcessNode)) {
     for id in 1..=3 {
         let node = cluster.node(id);
-        assert!(node.stop(PATIENCE).is_some_and(|status| status.success()), "node {id} stops in order");
+        assert!(node.stop(WAIT_TIMEOUT).is_some_and(|status| status.success()), "node {id} stops in order");
         change(node);
         cluster.start_nodes();
         for topic in [TOPIC, "before"] {
             cluster.tools().wait_until_in_sync(topic, 3);
         }
-        load.wait_for_acks(30, PATIENCE);
+        load.wait_for_acks(30, WAIT_TIMEOUT);
     }
 }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use raftsman_client::NewTopic;
-use raftsman_testkit::{ClusterOptions, PATIENCE, Password, ProcessCluster, Protection, http, wait_until};
+use raftsman_testkit::{ClusterOptions, Password, ProcessCluster, Protection, WAIT_TIMEOUT, http, wait_until};
 use serde_json::json;
 
 const NO_HEADER: &str = "Accept: */*";
@@ -20,13 +20,13 @@ fn ask(address: SocketAddr, path: &str, header: &str, body: &str) -> (u16, Strin
 /// The header with the session's cookie.
 fn log_in(console: SocketAddr, user: &str) -> String {
     let login = json!({ "name": user, "password": Password::of(user, None).secret }).to_string();
-    let (_, answer) = ask(console, "/api/login", NO_HEADER, &login);
-    let cookie = answer.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
-    format!("Cookie: {}", cookie.unwrap_or_else(|| panic!("no cookie in {answer}")))
+    let (_, response) = ask(console, "/api/login", NO_HEADER, &login);
+    let cookie = response.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
+    format!("Cookie: {}", cookie.unwrap_or_else(|| panic!("no cookie in {response}")))
 }
 
 /// Alice may read and write the topic `orders`, and nothing of `payroll`.
-fn a_subject_has_the_rights_of_its_topic(cluster: &ProcessCluster, console: SocketAddr, alice: &str, admin: &str) {
+fn a_subject_has_the_permissions_of_its_topic(cluster: &ProcessCluster, console: SocketAddr, alice: &str, admin: &str) {
     let configs = [("cleanup.policy".to_owned(), "compact".to_owned())].into();
     cluster.tools().create(&NewTopic {
         name: "_schemas".to_owned(),
@@ -37,12 +37,12 @@ fn a_subject_has_the_rights_of_its_topic(cluster: &ProcessCluster, console: Sock
     let key = json!({ "keytype": "SCHEMA", "subject": "payroll-value", "version": 1, "magic": 1 }).to_string();
     let value = json!({ "subject": "payroll-value", "version": 1, "id": 1, "schema": "\"int\"" }).to_string();
     let schema = json!({ "topic": "_schemas", "key": { "text": key }, "value": { "text": value } }).to_string();
-    wait_until("the schema to be written", PATIENCE, || ask(console, "/api/record", admin, &schema).0 == 200);
+    wait_until("the schema to be written", WAIT_TIMEOUT, || ask(console, "/api/record", admin, &schema).0 == 200);
     let value = json!({ "json": { "subject": "payroll-value", "text": "987654" } });
     let record = json!({ "topic": "orders", "partition": 0, "value": value }).to_string();
     for (user, may_read) in [(admin, true), (alice, false)] {
-        let (status, answer) = ask(console, "/api/record", user, &record);
-        assert_eq!(status, if may_read { 200 } else { 403 }, "{answer}");
+        let (status, response) = ask(console, "/api/record", user, &record);
+        assert_eq!(status, if may_read { 200 } else { 403 }, "{response}");
         for (path, secret) in [
             ("/api/schemas", "payroll"),
             ("/api/schema?subject=payroll-value", "AVRO"),
@@ -50,8 +50,8 @@ fn a_subject_has_the_rights_of_its_topic(cluster: &ProcessCluster, console: Sock
             ("/api/record-part?topic=orders&partition=0&offset=1&part=value&decoded=1", "987654"),
             ("/api/records?topic=orders&text=987654", "\"offset\":1"),
         ] {
-            let (_, answer) = ask(console, path, user, "");
-            assert_eq!(answer.contains(secret), may_read, "{path}: {answer}");
+            let (_, response) = ask(console, path, user, "");
+            assert_eq!(response.contains(secret), may_read, "{path}: {response}");
         }
     }
 }
@@ -76,8 +76,8 @@ fn changes_are_made_in_the_name_of_the_user(cluster: &ProcessCluster, console: S
         ("reset-offsets?name=readers&to=latest&topic=payroll", "", 403, "needs the permission Describe"),
         ("delete-group?name=readers", "{}", 200, ""),
     ] {
-        let (code, answer) = ask(console, &format!("/api/{path}"), alice, body);
-        assert!(code == status && answer.contains(words), "{path}: {answer}");
+        let (code, response) = ask(console, &format!("/api/{path}"), alice, body);
+        assert!(code == status && response.contains(words), "{path}: {response}");
     }
 }
 
@@ -100,8 +100,8 @@ fn without_an_authorizer_the_audit_log_still_names_the_user() {
         ("/api/delete-group?name=readers", "{}", "deleted group readers"),
         ("/api/user?name=alice", password, "password of User:alice"),
     ] {
-        let (status, answer) = ask(console, path, &alice, body);
-        assert_eq!(status, 200, "{answer}");
+        let (status, response) = ask(console, path, &alice, body);
+        assert_eq!(status, 200, "{response}");
         cluster.node(1).wait_for_line(&["audit: changed", "User:alice", line]);
     }
 }
@@ -118,19 +118,19 @@ fn changing_a_compatibility_level_needs_more_than_read_permission() {
     let (alice, admin) = (log_in(console, Protection::USER), log_in(console, Protection::ADMINISTRATOR));
     let login = format!("{}:{}", Protection::ADMINISTRATOR, Password::of(Protection::ADMINISTRATOR, None).secret);
     let credentials = format!("Content-Type: application/json\nAuthorization: Basic {}", BASE64_STANDARD.encode(login));
-    let (status, answer) = ask(registry, "/subjects/orders-value/versions", &credentials, r#"{"schema":"\"int\""}"#);
-    assert_eq!(status, 200, "{answer}");
+    let (status, response) = ask(registry, "/subjects/orders-value/versions", &credentials, r#"{"schema":"\"int\""}"#);
+    assert_eq!(status, 200, "{response}");
     for (user, expected) in [(&alice, 403), (&admin, 200)] {
         let change = r#"{"compatibility":"FULL_TRANSITIVE"}"#;
-        let (status, answer) = ask(console, "/api/schema-settings?subject=orders-value", user, change);
-        assert_eq!(status, expected, "{answer}");
-        let (status, answer) = ask(console, "/api/schema?subject=orders-value", &alice, "");
-        assert_eq!((status, answer.contains("FULL_TRANSITIVE")), (200, expected == 200), "{answer}");
+        let (status, response) = ask(console, "/api/schema-settings?subject=orders-value", user, change);
+        assert_eq!(status, expected, "{response}");
+        let (status, response) = ask(console, "/api/schema?subject=orders-value", &alice, "");
+        assert_eq!((status, response.contains("FULL_TRANSITIVE")), (200, expected == 200), "{response}");
     }
 }
 
 #[test]
-fn the_console_has_the_rights_of_its_user() {
+fn the_console_has_the_permissions_of_its_user() {
     let settings = [("console.write.enable", "true"), ("metrics.bearer.token", "for-prometheus")];
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(2, &settings));
     let _certificates = cluster.close(Protection::Scram);
@@ -153,25 +153,25 @@ fn the_console_has_the_rights_of_its_user() {
     for (topic, status) in [("orders", 200), ("payroll", 403)] {
         for partition in 0..2 {
             let record = json!({ "topic": topic, "partition": partition, "value": { "text": "by hand" } });
-            let (written, answer) = ask(console, "/api/record", &alice, &record.to_string());
-            assert_eq!(written, status, "{answer}");
+            let (written, response) = ask(console, "/api/record", &alice, &record.to_string());
+            assert_eq!(written, status, "{response}");
             let path = format!("/api/record?topic={topic}&partition={partition}&offset=0");
-            let (read, answer) = ask(console, &path, &alice, "");
-            assert_eq!((read, answer.contains("by hand")), (status, status == 200), "{answer}");
+            let (read, response) = ask(console, &path, &alice, "");
+            assert_eq!((read, response.contains("by hand")), (status, status == 200), "{response}");
             let original = json!({ "topic": topic, "partition": partition, "offset": 99 });
             let resent = json!({ "topic": "orders", "original": original, "value": { "copy": "value" } });
-            let (copied, answer) = ask(console, "/api/record", &alice, &resent.to_string());
-            assert_eq!(copied, if status == 200 { 404 } else { 403 }, "resending needs Read: {answer}");
+            let (copied, response) = ask(console, "/api/record", &alice, &resent.to_string());
+            assert_eq!(copied, if status == 200 { 404 } else { 403 }, "resending needs Read: {response}");
         }
     }
     cluster.node(1).wait_for_line(&["User:alice", "Write", "payroll"]);
-    a_subject_has_the_rights_of_its_topic(&cluster, console, &alice, &admin);
+    a_subject_has_the_permissions_of_its_topic(&cluster, console, &alice, &admin);
     changes_are_made_in_the_name_of_the_user(&cluster, console, &alice);
 
     let change = ["--alter", "--entity-type", "users", "--entity-name", Protection::USER, "--add-config"];
     let change = [&change[..], &["SCRAM-SHA-512=[password=another]"]].concat();
     cluster.tools().run("kafka-configs", &change).expect("the administrator may change passwords");
-    wait_until("the session to end", PATIENCE, || ask(console, "/api/topics", &alice, "").0 == 401);
+    wait_until("the session to end", WAIT_TIMEOUT, || ask(console, "/api/topics", &alice, "").0 == 401);
 
     assert_eq!((ask(health, "/health", NO_HEADER, "").0, ask(health, "/metrics", NO_HEADER, "").0), (200, 401));
     let (status, metrics) = ask(health, "/metrics", "Authorization: Bearer for-prometheus", "");

@@ -1,7 +1,7 @@
 //! Three nodes that are closed on every listener lose nodes and get new certificates under load.
 
 use raftsman_testkit::{
-    Access, Certificates, ClusterOptions, Identity, Load, LoadOptions, PATIENCE, ProcessCluster, Protection, Tools,
+    Access, Certificates, ClusterOptions, Identity, Load, LoadOptions, ProcessCluster, Protection, Tools, WAIT_TIMEOUT,
     wait_until, wait_until_some,
 };
 
@@ -16,7 +16,7 @@ fn scram_among_controllers_and_brokers_loses_nothing() {
     // Nobody can ask for the metadata's users while all nodes start.
     cluster.kill_all_at_once();
     cluster.start_nodes();
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     load.stop_and_check();
 }
 
@@ -42,24 +42,24 @@ fn start(protection: Protection) -> (ProcessCluster, Certificates, Access) {
     cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3);
     cluster.allow(Protection::USER, &["--operation", "Read", "--operation", "Write", "--topic", TOPIC]);
     let user = Access { identity: protection.identity(Protection::USER, &certificates), ..cluster.access() };
-    let refusal = Tools::at(&user).ask(async |client| client.delete_topic(TOPIC).await).expect_err("she may not");
-    assert_eq!(refusal.code(), Some(raftsman_types::ErrorCode::TopicAuthorizationFailed), "{refusal}");
+    let rejection = Tools::at(&user).ask(async |client| client.delete_topic(TOPIC).await).expect_err("she may not");
+    assert_eq!(rejection.code(), Some(raftsman_types::ErrorCode::TopicAuthorizationFailed), "{rejection}");
     (cluster, certificates, user)
 }
 
 fn start_load(user: Access) -> Load {
     let load = Load::start(user, LoadOptions::new(TOPIC, PARTITIONS));
-    load.wait_for_acks(100, PATIENCE);
+    load.wait_for_acks(100, WAIT_TIMEOUT);
     load
 }
 
 fn kill_leader_and_controller(cluster: &mut ProcessCluster, load: &Load) {
     let leader = |tools: &Tools| tools.leader(TOPIC, 0);
-    let controller = |tools: &Tools| wait_until_some("a controller", PATIENCE, || tools.active_controller().ok());
+    let controller = |tools: &Tools| wait_until_some("a controller", WAIT_TIMEOUT, || tools.active_controller().ok());
     for choose in [leader, controller] {
         let victim = choose(&cluster.tools());
         cluster.kill_and_wait_until_missed(victim, TOPIC);
-        load.wait_for_acks(100, PATIENCE);
+        load.wait_for_acks(100, WAIT_TIMEOUT);
         cluster.start_nodes();
         cluster.tools().wait_until_in_sync(TOPIC, 3);
     }
@@ -72,7 +72,7 @@ fn replace_certificates(cluster: &ProcessCluster, first: &Certificates, second: 
         for node in &cluster.nodes {
             let tools = Tools::at(Access { servers: node.client_address.to_string(), identity: identity.clone() });
             let is_served = || tools.ask(async |client| client.describe_cluster().await).is_ok();
-            wait_until(&format!("node {} to {what}", node.id), PATIENCE, is_served);
+            wait_until(&format!("node {} to {what}", node.id), WAIT_TIMEOUT, is_served);
         }
     };
     wait_until_served("trust the second authority", &Identity { trusted: Some(first.trusted()), ..new_client.clone() });

@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use raftsman_testkit::{
-    Access, ClusterOptions, Identity, PATIENCE, Password, ProcessCluster, Protection, Tools, wait_until,
+    Access, ClusterOptions, Identity, Password, ProcessCluster, Protection, Tools, WAIT_TIMEOUT, wait_until,
 };
 
 use super::matrix::create_delegation_token;
@@ -40,7 +40,7 @@ fn no_secret_is_logged() {
                 Err(error) if error.contains("the active controller did not respond") => false,
                 outcome => outcome.map(|_| true).expect("the administrator may change settings"),
             };
-            wait_until("the controller answers", PATIENCE, is_changed);
+            wait_until("the controller answers", WAIT_TIMEOUT, is_changed);
         };
         alter(["users", "bob"], format!("SCRAM-SHA-512=[password={LATER_PASSWORD}]"));
         alter(
@@ -51,9 +51,9 @@ fn no_secret_is_logged() {
 
         let right = Protection::Scram.identity(Protection::USER, &certificates);
         let wrong = right.password.clone().map(|password| Password { secret: WRONG_PASSWORD.to_owned(), ..password });
-        let log_in = |identity| Tools::at(Access { identity, ..access.clone() }).run("kafka-topics", &["--list"]);
-        log_in(Identity { password: wrong, ..right.clone() }).expect_err("the password is wrong");
-        log_in(right).expect("the password is right");
+        let authenticate = |identity| Tools::at(Access { identity, ..access.clone() }).run("kafka-topics", &["--list"]);
+        authenticate(Identity { password: wrong, ..right.clone() }).expect_err("the password is wrong");
+        authenticate(right).expect("the password is right");
 
         let keystore = std::fs::read_to_string(node.setting("ssl.keystore.location").expect("it has a certificate"));
         // The second line of the private key has its secret part.
@@ -68,7 +68,7 @@ fn no_secret_is_logged() {
         ["audit: changed", "User:admin", "password of User:bob"],
     ] {
         let is_logged = || cluster.nodes.iter().any(|node| !node.lines_with(&words).is_empty());
-        wait_until(&format!("a line with {words:?}"), PATIENCE, is_logged);
+        wait_until(&format!("a line with {words:?}"), WAIT_TIMEOUT, is_logged);
     }
 
     cluster.kill_all_at_once();

@@ -2,7 +2,7 @@
 
 use raftsman_client::ClientOptions;
 use raftsman_testkit::{
-    Access, Certificates, ClusterOptions, Identity, PATIENCE, ProcessCluster, Protection, Tools, wait_until,
+    Access, Certificates, ClusterOptions, Identity, ProcessCluster, Protection, Tools, WAIT_TIMEOUT, wait_until,
 };
 
 const DESCRIBE_CLUSTER: [&str; 5] = ["--operation", "Alter", "--operation", "Describe", "--cluster"];
@@ -31,18 +31,18 @@ fn a_controller_that_missed_a_revocation_does_not_serve_the_user() {
     let administrator = cluster.access().at(address.expect("it is a controller"));
     let user =
         Access { identity: Protection::Scram.identity(Protection::USER, &certificates), ..administrator.clone() };
-    wait_until("the user to be served", PATIENCE, || is_served_by_controller(&user));
-    cluster.nodes[2].stop(PATIENCE);
+    wait_until("the user to be served", WAIT_TIMEOUT, || is_served_by_controller(&user));
+    cluster.nodes[2].stop(WAIT_TIMEOUT);
     let removal = [&["--remove", "--force", "--allow-principal", "User:alice"], &DESCRIBE_CLUSTER[..]].concat();
-    wait_until("the ACLs to be removed", PATIENCE, || cluster.tools().run("kafka-acls", &removal).is_ok());
+    wait_until("the ACLs to be removed", WAIT_TIMEOUT, || cluster.tools().run("kafka-acls", &removal).is_ok());
     cluster.nodes[..2].iter_mut().for_each(|node| node.kill());
     cluster.nodes[2].start();
-    wait_until("the controller to refuse the user", PATIENCE, || {
+    wait_until("the controller to refuse the user", WAIT_TIMEOUT, || {
         assert!(!is_served_by_controller(&user));
         !cluster.nodes[2].lines_with(&["has not caught up with the quorum"]).is_empty()
     });
     cluster.start_nodes();
-    wait_until("the controller to catch up", PATIENCE, || is_served_by_controller(&administrator));
+    wait_until("the controller to catch up", WAIT_TIMEOUT, || is_served_by_controller(&administrator));
     assert!(!is_served_by_controller(&user));
 }
 
@@ -63,7 +63,7 @@ fn a_broker_never_falls_back_to_a_replaced_truststore() {
         Access { identity: Identity { certificate, ..administrator.identity.clone() }, ..administrator.clone() };
     let connects =
         |access: &Access| Tools::at(access).ask(async |client| client.any_connection().await.map(drop)).is_ok();
-    wait_until("both authorities to be trusted", PATIENCE, || connects(&former));
+    wait_until("both authorities to be trusted", WAIT_TIMEOUT, || connects(&former));
     let setting = format!("listener.name.plaintext.ssl.truststore.location={}", only_kept.display());
     cluster
         .tools()
@@ -75,11 +75,11 @@ fn a_broker_never_falls_back_to_a_replaced_truststore() {
     cluster.nodes[0].wait_for_line(&["no active controller"]);
     assert!(!connects(&former), "without metadata");
     cluster.start_nodes();
-    wait_until("the broker to serve", PATIENCE, || connects(&administrator));
+    wait_until("the broker to serve", WAIT_TIMEOUT, || connects(&administrator));
     assert!(!connects(&former), "with metadata");
 
     cluster.nodes[0].kill();
     std::fs::remove_file(&only_kept).expect("the file exists");
-    let output = cluster.nodes[0].start_in_vain();
+    let output = cluster.nodes[0].start_expecting_failure();
     assert!(output.contains("ssl.truststore.location was set with kafka-configs"), "{output}");
 }

@@ -9,7 +9,7 @@ use std::time::Instant;
 use raftsman_testkit::{java, wait_until};
 
 use super::layout::Layout;
-use super::nodes::{Nodes, PATIENCE, folder};
+use super::nodes::{Nodes, WAIT_TIMEOUT, directory};
 
 const LOG: &str = "clients.log";
 const LINES_SHOWN: usize = 40;
@@ -28,8 +28,10 @@ impl Clients {
         ];
         let abilities: Vec<&str> = abilities.iter().filter(|(_, has)| *has).map(|(word, _)| *word).collect();
         let mut command = java("takeover/clients", "Clients", "-Xmx256m").expect("the clients compile");
-        command.args([nodes.servers("PLAINTEXT"), nodes.servers("USERS"), abilities.join(",")]).current_dir(folder());
-        let log = File::create(folder().join(LOG)).expect("a file can be made");
+        command
+            .args([nodes.servers("PLAINTEXT"), nodes.servers("USERS"), abilities.join(",")])
+            .current_dir(directory());
+        let log = File::create(directory().join(LOG)).expect("a file can be made");
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log).spawn().expect("java starts");
         let printed = BufReader::new(child.stdout.take().expect("the output is a pipe"));
         let (sender, lines) = mpsc::channel();
@@ -41,22 +43,22 @@ impl Clients {
     /// Sends a command and returns its answer. All nodes must run meanwhile.
     #[track_caller]
     pub fn ask(&mut self, command: &str, nodes: &mut Nodes) -> Vec<String> {
-        let (began, mut answer) = (Instant::now(), Vec::new());
+        let (began, mut response) = (Instant::now(), Vec::new());
         let input = self.child.stdin.as_mut().expect("the input is a pipe");
         writeln!(input, "{command}").unwrap_or_else(|error| panic!("the clients failed before `{command}`: {error}"));
-        wait_until(&format!("the clients to finish `{command}`"), PATIENCE, || {
+        wait_until(&format!("the clients to finish `{command}`"), WAIT_TIMEOUT, || {
             nodes.assert_all_run();
             loop {
                 match self.lines.try_recv() {
                     Ok(line) if line == "done" => return true,
-                    Ok(line) => answer.push(line),
+                    Ok(line) => response.push(line),
                     Err(TryRecvError::Empty) => return false,
                     Err(TryRecvError::Disconnected) => panic!("the clients failed during `{command}`"),
                 }
             }
         });
         println!("{command}: {:.1?}", began.elapsed());
-        answer
+        response
     }
 }
 
@@ -66,7 +68,7 @@ impl Drop for Clients {
         let _ = self.child.kill();
         let _ = self.child.wait();
         if std::thread::panicking() {
-            let log = std::fs::read_to_string(folder().join(LOG)).unwrap_or_default();
+            let log = std::fs::read_to_string(directory().join(LOG)).unwrap_or_default();
             let lines: Vec<&str> = log.lines().collect();
             let last = lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n");
             eprintln!("--- the last of what the clients printed ---\n{last}");

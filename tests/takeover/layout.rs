@@ -91,7 +91,7 @@ impl Layout {
         }
         for node in &mut cluster.nodes {
             self.set_replicas(node);
-            self.set_logins(node);
+            self.set_authentications(node);
             self.extras.iter().for_each(|extra| extra.apply(node));
             if self.shape == Shape::ThreeCombined && node.id == 1 {
                 // It stops last. Without a quorum, Kafka would wait five minutes for the permission.
@@ -114,7 +114,7 @@ impl Layout {
     }
 
     /// Gives a broker the listener USERS, which requires a login.
-    fn set_logins(&self, node: &mut ProcessNode) {
+    fn set_authentications(&self, node: &mut ProcessNode) {
         if self.has_scram() {
             node.set("delegation.token.secret.key", "only-the-nodes-know");
         }
@@ -138,11 +138,11 @@ impl Layout {
 
 impl Extra {
     fn apply(self, node: &mut ProcessNode) {
-        let folder = node.directory().display().to_string();
+        let directory = node.directory().display().to_string();
         match self {
             Extra::TwoLogDirectories if listener(node, "PLAINTEXT").is_none() => {}
-            Extra::TwoLogDirectories => node.set("log.dirs", &format!("{folder}/data,{folder}/more-data")),
-            Extra::MetadataDirectory => node.set("metadata.log.dir", &format!("{folder}/metadata")),
+            Extra::TwoLogDirectories => node.set("log.dirs", &format!("{directory}/data,{directory}/more-data")),
+            Extra::MetadataDirectory => node.set("metadata.log.dir", &format!("{directory}/metadata")),
             Extra::Snapshots => node.set("metadata.log.max.record.bytes.between.snapshots", "2000"),
             Extra::DynamicQuorum => use_dynamic_quorum(node),
         }

@@ -10,7 +10,7 @@ use raftsman_testkit::{Need, ProcessCluster, ProcessNode, RunningCommand, apache
 use super::layout::{Layout, listener};
 
 /// Seven JVMs share the cores with whatever else runs.
-pub const PATIENCE: Duration = Duration::from_secs(300);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
@@ -20,7 +20,7 @@ pub enum End {
     Killed,
 }
 
-/// If the test fails, what the nodes printed is kept in its [`folder`].
+/// If the test fails, what the nodes printed is kept in its [`directory`].
 pub struct Nodes {
     pub cluster: ProcessCluster,
     kafka: PathBuf,
@@ -32,7 +32,7 @@ pub struct Nodes {
 pub type Files = BTreeMap<PathBuf, (u64, SystemTime)>;
 
 /// The folder for the logs of the current test.
-pub fn folder() -> PathBuf {
+pub fn directory() -> PathBuf {
     target()
         .join("takeover")
         .join(std::thread::current().name().and_then(|name| name.rsplit(':').next()).unwrap_or("main"))
@@ -42,11 +42,11 @@ impl Nodes {
     pub fn prepare(layout: Layout) -> Nodes {
         require(&[Need::Jdk]);
         let kafka = apache_kafka_release(layout.release).expect("Kafka can be installed");
-        if folder().exists() {
-            std::fs::remove_dir_all(folder()).expect("the logs of the last run can be removed");
+        if directory().exists() {
+            std::fs::remove_dir_all(directory()).expect("the logs of the last run can be removed");
         }
-        std::fs::create_dir_all(folder()).expect("a folder can be made");
-        let turn = File::create(folder().with_file_name("lock")).expect("a file can be made");
+        std::fs::create_dir_all(directory()).expect("a folder can be made");
+        let turn = File::create(directory().with_file_name("lock")).expect("a file can be made");
         turn.lock().expect("a file can be locked");
         Nodes { cluster: layout.prepare(), kafka, _turn: turn }
     }
@@ -75,10 +75,10 @@ impl Nodes {
     }
 
     /// Starts Kafka on a node that must refuse it, and returns what it printed.
-    pub fn start_kafka_in_vain(&mut self, id: i32) -> String {
+    pub fn start_kafka_expecting_failure(&mut self, id: i32) -> String {
         let node = self.cluster.node(id);
         node.run_program(Some(self.kafka.clone()));
-        node.start_in_vain()
+        node.start_expecting_failure()
     }
 
     pub fn assert_all_run(&mut self) {
@@ -97,7 +97,7 @@ impl Nodes {
         let start = |node: &ProcessNode| (node.id, run_with_file(&["takeover", flag], node));
         let mut commands: Vec<(i32, RunningCommand)> = self.cluster.nodes.iter().map(start).collect();
         for (id, command) in &mut commands {
-            let status = command.wait(PATIENCE);
+            let status = command.wait(WAIT_TIMEOUT);
             assert!(status.success(), "takeover {flag} ended with {status} on node {id}");
         }
     }
@@ -106,8 +106,8 @@ impl Nodes {
 impl Drop for Nodes {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            match self.cluster.keep_logs(&folder()) {
-                Ok(()) => eprintln!("the logs are in {}", folder().display()),
+            match self.cluster.keep_logs(&directory()) {
+                Ok(()) => eprintln!("the logs are in {}", directory().display()),
                 Err(error) => eprintln!("the logs cannot be kept: {error}"),
             }
         }
@@ -122,7 +122,7 @@ pub fn run_with_file(arguments: &[&str], node: &ProcessNode) -> RunningCommand {
 }
 
 pub fn stop(node: &mut ProcessNode) {
-    let status = node.stop(PATIENCE).expect("the node runs");
+    let status = node.stop(WAIT_TIMEOUT).expect("the node runs");
     // A JVM that has handled SIGTERM exits with 143.
     let expected = if node.program().is_some() { 143 } else { 0 };
     assert_eq!(status.code(), Some(expected), "node {} stops cleanly", node.id);
@@ -133,13 +133,13 @@ pub fn files(nodes: &[ProcessNode]) -> Files {
     let mut files = Files::new();
     for node in nodes {
         let directories = node.setting("log.dirs").into_iter().chain(node.setting("metadata.log.dir"));
-        directories.flat_map(|list| list.split(',')).for_each(|folder| add_files(Path::new(folder), &mut files));
+        directories.flat_map(|list| list.split(',')).for_each(|directory| add_files(Path::new(directory), &mut files));
     }
     files
 }
 
-fn add_files(folder: &Path, files: &mut Files) {
-    for entry in std::fs::read_dir(folder).expect("a folder can be read") {
+fn add_files(directory: &Path, files: &mut Files) {
+    for entry in std::fs::read_dir(directory).expect("a folder can be read") {
         let path = entry.expect("a folder can be read").path();
         let metadata = path.metadata().expect("a file of a stopped node stays");
         if metadata.is_dir() {

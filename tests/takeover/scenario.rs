@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use super::clients::Clients;
 use super::layout::{Layout, Shape};
-use super::nodes::{End, Files, Nodes, PATIENCE, files, run_with_file, stop};
+use super::nodes::{End, Files, Nodes, WAIT_TIMEOUT, files, run_with_file, stop};
 
 /// Lines of the clients' description of the cluster.
 type Facts = BTreeSet<String>;
@@ -38,8 +38,8 @@ pub fn there_and_back(layout: Layout, end: End) {
     }
     // Once for each release, because it takes a start of Kafka.
     if layout.shape == Shape::OneNode && end == End::Killed {
-        let refusal = run.nodes.start_kafka_in_vain(1);
-        assert!(refusal.contains("+raftsman"), "{refusal}");
+        let rejection = run.nodes.start_kafka_expecting_failure(1);
+        assert!(rejection.contains("+raftsman"), "{rejection}");
     }
 
     run.nodes.takeover("--back");
@@ -57,14 +57,14 @@ pub fn with_one_kafka_left_running(layout: Layout) {
     run.nodes.start_raftsman();
 
     let mut beside_kafka = run_with_file(&["server"], run.nodes.cluster.node(1));
-    assert_eq!(beside_kafka.wait(PATIENCE).code(), Some(1));
+    assert_eq!(beside_kafka.wait(WAIT_TIMEOUT).code(), Some(1));
     assert!(beside_kafka.output().contains("is locked"), "{}", beside_kafka.output());
     for node in &run.nodes.cluster.nodes[1..] {
         node.wait_for_line(&["takeover: waiting for node 1"]);
     }
     run.nodes.assert_all_run();
     for node in &mut run.nodes.cluster.nodes[1..] {
-        assert_eq!(node.stop(PATIENCE).and_then(|status| status.code()), Some(143), "SIGTERM ends a waiting node");
+        assert_eq!(node.stop(WAIT_TIMEOUT).and_then(|status| status.code()), Some(143), "SIGTERM ends a waiting node");
     }
     // Kafka removes its lock files when it stops, and a waiting node needs them to keep Kafka out.
     let mut after = files(&run.nodes.cluster.nodes[1..]);

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::process::{Child, Command, Stdio};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use raftsman_testkit::{Need, PATIENCE, free_ports, installed_clients, require, wait_until};
+use raftsman_testkit::{Need, WAIT_TIMEOUT, free_ports, installed_clients, require, wait_until};
 use ring::hmac;
 
 const ACCOUNT: &str = "tester";
@@ -26,7 +26,7 @@ impl Azurite {
         command.env("AZURITE_ACCOUNTS", format!("{ACCOUNT}:{}", BASE64_STANDARD.encode(KEY)));
         let process = command.stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("Azurite can be started");
         let azurite = Azurite { endpoint: format!("http://{address}/{ACCOUNT}"), process };
-        wait_until("Azurite to listen", PATIENCE, || std::net::TcpStream::connect(address).is_ok());
+        wait_until("Azurite to listen", WAIT_TIMEOUT, || std::net::TcpStream::connect(address).is_ok());
         azurite.create_container();
         azurite
     }

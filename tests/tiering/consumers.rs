@@ -76,18 +76,18 @@ fn fetches_keep_their_limits(rig: &Rig) {
 }
 
 fn console(rig: &Rig) {
-    let offsets = |answer: Value| -> Vec<i64> {
-        answer["records"].as_array().into_iter().flatten().filter_map(|record| record["offset"].as_i64()).collect()
+    let offsets = |response: Value| -> Vec<i64> {
+        response["records"].as_array().into_iter().flatten().filter_map(|record| record["offset"].as_i64()).collect()
     };
     // A search comes in parts.
     let search = |start: &str| {
         let (mut found, mut position) = (Vec::new(), start.to_owned());
         loop {
-            let answer = rig.console(&format!("/api/records?topic=console&{position}"));
-            assert_eq!(answer["failures"], json!([]));
-            position = format!("cursor={}", answer["cursor"].as_str().expect("there is a cursor"));
-            let is_done = answer["isDone"] == true;
-            found.extend(offsets(answer));
+            let response = rig.console(&format!("/api/records?topic=console&{position}"));
+            assert_eq!(response["failures"], json!([]));
+            position = format!("cursor={}", response["cursor"].as_str().expect("there is a cursor"));
+            let is_done = response["isDone"] == true;
+            found.extend(offsets(response));
             if is_done {
                 return found;
             }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use raftsman_client::{NewTopic, OffsetAt, ProducerRecord, ResourceKind, StartAt};
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 use raftsman_types::ErrorCode;
 
 use super::records::{FUTURE, RECORD_BYTES, Row, at, bytes_in, fetch_of, record, time_of, waiting_for};
@@ -37,7 +37,7 @@ pub fn run(store: Store) {
     apply_retention(&rig, &rows);
     timestamps_in_the_future(&rig);
     once_compacted(&rig);
-    wait_until("the deleted topic's objects to go", PATIENCE, || rig.objects(&deleted).is_empty());
+    wait_until("the deleted topic's objects to go", WAIT_TIMEOUT, || rig.objects(&deleted).is_empty());
     assert_eq!(rig.wait_until_tidy("again")[0].base_timestamp, time_of(100));
 }
 
@@ -50,7 +50,7 @@ fn write_pieces(rig: &Rig, numbers: Range<i64>) -> Vec<Row> {
 
 /// The first offset of the piece that has this one.
 fn piece_with(rig: &Rig, offset: i64) -> i64 {
-    let objects = rig.objects(&rig.folder(TOPIC));
+    let objects = rig.objects(&rig.directory(TOPIC));
     let names = objects.iter().filter_map(|key| key.strip_suffix(".log")?.rsplit('/').next());
     let starts = names.filter_map(|name| name.split('-').next()?.parse().ok());
     starts.filter(|start| *start <= offset).max().expect("the offset is copied")
@@ -62,22 +62,22 @@ fn delete_and_create_again(rig: &Rig) -> String {
     rig.create(&at.topic, 1, &[SMALL_SEGMENTS]);
     rig.write(&at, 0..20);
     rig.wait_until_remote(&at, 0);
-    let folder = rig.folder(&at.topic);
-    assert!(!rig.objects(&folder).is_empty());
+    let directory = rig.directory(&at.topic);
+    assert!(!rig.objects(&directory).is_empty());
     rig.cluster.tools().delete_topic(&at.topic);
     rig.create(&at.topic, 1, &[SMALL_SEGMENTS]);
     assert_eq!([OffsetAt::Latest, OffsetAt::LatestTiered].map(|wanted| rig.offset(&at, wanted)), [Some(0), None]);
     let rows = rig.write(&at, 100..120);
     rig.wait_until_remote(&at, 0);
     rig.assert_reads(&at, StartAt::Offset(0), &rows);
-    folder
+    directory
 }
 
 fn delete_records(rig: &Rig) {
     let (at, kept) = (at(TOPIC), piece_with(rig, START));
     for start in (5..=START).step_by(10) {
-        let answer = rig.runtime.block_on(rig.client.delete_records(&[(at.clone(), start)].into())).remove(&at);
-        assert_eq!(answer.expect("it was asked for").expect("records can be deleted"), start);
+        let response = rig.runtime.block_on(rig.client.delete_records(&[(at.clone(), start)].into())).remove(&at);
+        assert_eq!(response.expect("it was asked for").expect("records can be deleted"), start);
         // The start moves before anything is deleted (KAFKA-15352).
         let [below, first] = [start - 1, start].map(|from| rig.fetch(&at, &waiting_for(1, fetch_of(&[(&at, from)]))));
         assert_eq!(below[0].error_code, ErrorCode::OffsetOutOfRange.code());
@@ -86,7 +86,7 @@ fn delete_records(rig: &Rig) {
         assert_eq!(rig.offset(&at, OffsetAt::Time(time_of(0))), Some(start));
     }
     assert!(kept > 0);
-    wait_until("the objects below the start to go", PATIENCE, || rig.wait_until_tidy(TOPIC)[0].base_offset == kept);
+    wait_until("the objects below the start to go", WAIT_TIMEOUT, || rig.wait_until_tidy(TOPIC)[0].base_offset == kept);
 }
 
 fn move_to_other_disk(rig: &Rig) {
@@ -95,7 +95,7 @@ fn move_to_other_disk(rig: &Rig) {
     let other = directories().find(|directory| !directory.replicas.contains_key(&at)).expect("there are two").path;
     let moved = rig.runtime.block_on(rig.client.alter_replica_log_dirs(1, &[(at.clone(), other.clone())]));
     assert!(moved.as_ref().is_ok_and(|moved| moved[&at].is_ok()), "{moved:?}");
-    wait_until("the replica to move", PATIENCE, || {
+    wait_until("the replica to move", WAIT_TIMEOUT, || {
         directories().all(|directory| directory.replicas.contains_key(&at) == (directory.path == other))
     });
 }
@@ -106,13 +106,13 @@ fn apply_retention(rig: &Rig, rows: &[Row]) {
     assert!(start > START);
     // At least the limit stays.
     rig.alter(ResourceKind::Topic, TOPIC, "retention.bytes", &(kept as usize * RECORD_BYTES).to_string());
-    wait_until("objects to expire by size", PATIENCE, || rig.wait_until_tidy(TOPIC)[0].base_offset >= start);
+    wait_until("objects to expire by size", WAIT_TIMEOUT, || rig.wait_until_tidy(TOPIC)[0].base_offset >= start);
     assert_eq!(rig.offset(&at, OffsetAt::Earliest), Some(start));
     rig.assert_reads(&at, StartAt::Earliest, &rows[start as usize..]);
 
     rig.alter(ResourceKind::Topic, TOPIC, "retention.ms", "60000");
-    wait_until("all objects to expire by time", PATIENCE, || rig.wait_until_tidy(TOPIC).is_empty());
-    wait_until("the log to be empty", PATIENCE, || rig.offset(&at, OffsetAt::Earliest) == Some(end));
+    wait_until("all objects to expire by time", WAIT_TIMEOUT, || rig.wait_until_tidy(TOPIC).is_empty());
+    wait_until("the log to be empty", WAIT_TIMEOUT, || rig.offset(&at, OffsetAt::Earliest) == Some(end));
     assert_eq!(rig.offset(&at, OffsetAt::EarliestPendingUpload), Some(end));
 }
 
@@ -137,7 +137,7 @@ fn once_compacted(rig: &Rig) {
     let mut rows =
         rig.write_records(0..120, |number| ProducerRecord { key: Some(key(number).into()), ..record(&at, number) });
     rows.retain(|(_, number)| *number % 40 == 3 || *number >= 90);
-    wait_until("compaction", PATIENCE, || {
+    wait_until("compaction", WAIT_TIMEOUT, || {
         let read = rig.read_through(rig.consumer(&at, StartAt::Earliest), 119);
         assert!(rows.iter().all(|row| read.contains(row)), "a key's newest record is lost: {read:?}");
         read == rows

@@ -5,7 +5,7 @@ use raftsman_protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 use raftsman_records::BatchHeader;
-use raftsman_testkit::{PATIENCE, Tools, wait_until, wait_until_some};
+use raftsman_testkit::{Tools, WAIT_TIMEOUT, wait_until, wait_until_some};
 use raftsman_tiering::Bucket;
 use raftsman_types::ErrorCode;
 use rustix::process::Signal;
@@ -57,7 +57,7 @@ fn write_with_transactions(rig: &Rig) -> Vec<Row> {
     rows.extend(rig.write(&at, middle + 10..middle + SEGMENT));
 
     let waits = || rig.of_topic("raftsman_remote_copy_waits_for_transaction", TOPIC);
-    wait_until("the transaction to hold up copying", PATIENCE, || waits() == 1);
+    wait_until("the transaction to hold up copying", WAIT_TIMEOUT, || waits() == 1);
     assert_eq!(rig.offset(&at, OffsetAt::EarliestPendingUpload), Some(0));
     rig.runtime.block_on(aborted.abort()).expect("it is open");
     assert!(rig.wait_until_remote(&at, 0) <= SEGMENT);
@@ -100,7 +100,7 @@ fn check_reads(rig: &Rig, rows: &[Row]) {
 
 /// Stores what a leader leaves if it dies between an upload and its commit.
 fn leave_an_upload(rig: &Rig) {
-    let objects = rig.objects(&rig.folder(TOPIC));
+    let objects = rig.objects(&rig.directory(TOPIC));
     let piece = objects.iter().find(|key| key.ends_with(".log")).expect("segments are copied");
     let bytes = rig.runtime.block_on(rig.bucket.get(piece, None)).expect("the bucket is up");
     rig.runtime.block_on(rig.bucket.put(&piece.replace(".log", "0.log"), vec![bytes])).expect("the bucket is up");
@@ -116,7 +116,7 @@ fn replace_and_elect(rig: &mut Rig, id: i32) {
     let copied = rig.metric(id, "kafka_server_brokertopicmetrics_replicationbytesin_total");
     assert!(0 < copied && copied < rig.of_topic(SIZE, TOPIC) / 2, "it has copied {copied} bytes");
     assert_eq!(rig.metric(id, "kafka_server_brokertopicmetrics_remotefetchrequests_total"), 0);
-    wait_until("the node to vote and to lead", PATIENCE, || {
+    wait_until("the node to vote and to lead", WAIT_TIMEOUT, || {
         let election = ["--election-type", "preferred", "--topic", TOPIC, "--partition", "0"];
         rig.cluster.node(id).lines_with(&["this controller votes"]).len() > votes
             && tools.run("kafka-leader-election", &election).is_ok()
@@ -135,14 +135,14 @@ fn check_epochs(rig: &Rig, batches: &[BatchHeader]) {
     let topics = vec![OffsetForLeaderTopic { topic: TOPIC.into(), partitions }];
     let request = OffsetForLeaderEpochRequest { replica_id: -1, topics };
     let is_served = |code| code != ErrorCode::NotLeaderOrFollower.code();
-    let answer = wait_until_some("the leader to serve", PATIENCE, || {
+    let response = wait_until_some("the leader to serve", WAIT_TIMEOUT, || {
         Some(rig.request(&at, &request, 4).topics.remove(0).partitions.remove(0)).filter(|it| is_served(it.error_code))
     });
-    assert_eq!((answer.error_code, answer.leader_epoch, answer.end_offset), (0, leader_epoch, end));
+    assert_eq!((response.error_code, response.leader_epoch, response.end_offset), (0, leader_epoch, end));
 
     let mut request = waiting_for(1, fetch_of(&[(&at, end)]));
     request.topics[0].partitions[0].last_fetched_epoch = leader_epoch;
-    let fetched = wait_until_some("the leader to serve", PATIENCE, || {
+    let fetched = wait_until_some("the leader to serve", WAIT_TIMEOUT, || {
         Some(rig.fetch(&at, &request).remove(0)).filter(|it| is_served(it.error_code))
     });
     assert!(fetched.error_code == 0 && bytes_in(&fetched) > 0, "{fetched:?}");
@@ -159,7 +159,7 @@ fn pause_leader(rig: &mut Rig, rows: &mut Vec<Row>) {
     rig.client = connect(&rig.runtime, &others);
     write_segment(rig, rows);
     let written = Some(rows[rows.len() - SEGMENT as usize].0);
-    wait_until("the successor to copy", PATIENCE, || rig.offset(&at(TOPIC), OffsetAt::LatestTiered) >= written);
+    wait_until("the successor to copy", WAIT_TIMEOUT, || rig.offset(&at(TOPIC), OffsetAt::LatestTiered) >= written);
     rig.cluster.node(leader).signal(Signal::CONT);
     rig.cluster.wait_until_complete();
     rig.cluster.tools().wait_until_in_sync(TOPIC, 3);

@@ -16,19 +16,19 @@ use self::outage::Outage;
 use self::rig::{Rig, Store};
 
 #[test]
-fn a_log_in_a_folder_outlives_its_brokers() {
-    failover::run(Store::folder());
+fn a_authenticate_a_directory_outlives_its_brokers() {
+    failover::run(Store::directory());
 }
 
 #[test]
 #[ignore = "long: the same scenario as with a directory, and needs MinIO"]
-fn a_log_in_minio_outlives_its_brokers() {
+fn a_authenticate_minio_outlives_its_brokers() {
     failover::run(Store::minio());
 }
 
 #[test]
-fn records_leave_a_folder_when_they_should() {
-    expiry::run(Store::folder());
+fn records_leave_a_directory_when_they_should() {
+    expiry::run(Store::directory());
 }
 
 #[test]
@@ -44,8 +44,8 @@ fn records_leave_azure_when_they_should() {
 }
 
 #[test]
-fn every_kind_of_consumer_reads_from_a_folder() {
-    consumers::run(Store::folder());
+fn every_kind_of_consumer_reads_from_a_directory() {
+    consumers::run(Store::directory());
 }
 
 #[test]
@@ -56,8 +56,8 @@ fn every_kind_of_consumer_reads_from_minio() {
 }
 
 #[test]
-fn a_missing_folder_holds_up_only_its_readers() {
-    outage::run(&mut Rig::start(Store::folder(), 1, |_| {}), Outage::Down);
+fn a_missing_directory_holds_up_only_its_readers() {
+    outage::run(&mut Rig::start(Store::directory(), 1, |_| {}), Outage::Down);
 }
 
 #[test]

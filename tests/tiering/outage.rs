@@ -1,7 +1,7 @@
 //! A bucket that fails or does not answer.
 
 use raftsman_client::{OffsetAt, StartAt};
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 use raftsman_types::ErrorCode;
 use serde_json::json;
 
@@ -33,7 +33,9 @@ pub fn run(rig: &mut Rig, outage: Outage) {
         rows.extend(rig.write(&at, first..first + 40));
         rig.assert_reads(&at, StartAt::Offset(copied), &rows[copied as usize..]);
         // KAFKA-19530.
-        wait_until("the lag to rise", PATIENCE, || rig.of_topic(LAG, &at.topic) >= (first - 8) * RECORD_BYTES as i64);
+        wait_until("the lag to rise", WAIT_TIMEOUT, || {
+            rig.of_topic(LAG, &at.topic) >= (first - 8) * RECORD_BYTES as i64
+        });
     }
     let fetched = rig.fetch(&at, &waiting_for(1, fetch_of(&[(&at, 0), (&tail, 0)])));
     assert!([0, ErrorCode::KafkaStorageError.code()].contains(&fetched[0].error_code), "{fetched:?}");
@@ -60,7 +62,7 @@ fn switch(store: &mut Store, outage: Outage, is_up: bool) {
         (Store::Minio(minio), Outage::Down, false) => minio.stop(),
         (Store::Minio(minio), Outage::Down, true) => minio.restart(),
         (Store::Azurite(_), ..) => panic!("Azurite keeps its objects in memory, so it cannot be restarted"),
-        (Store::Folder(parent), ..) => {
+        (Store::Directory(parent), ..) => {
             let (there, away) = (Store::path(parent), parent.path().join("away"));
             let (from, to) = if is_up { (away, there) } else { (there, away) };
             std::fs::rename(from, to).expect("the folder can be renamed");
@@ -74,6 +76,6 @@ fn failures_are_reported(rig: &Rig, topic: &str) {
     assert_eq!((&search["records"], &search["failures"][0][0]), (&json!([]), &json!(0)), "{search}");
     for work in ["copy", "fetch"] {
         let errors = format!("kafka_server_brokertopicmetrics_remote{work}errors_total");
-        wait_until(&errors, PATIENCE, || rig.metric(1, &errors) > 0);
+        wait_until(&errors, WAIT_TIMEOUT, || rig.metric(1, &errors) > 0);
     }
 }

@@ -10,7 +10,7 @@ use raftsman_client::{
 };
 use raftsman_protocol::Request;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 use raftsman_types::TopicPartition;
 
 use super::rig::Rig;
@@ -70,7 +70,7 @@ pub fn fetch_of(offsets: &[(&TopicPartition, i64)]) -> FetchRequest {
 
 /// The same request, but it waits for this many bytes.
 pub fn waiting_for(min_bytes: i32, request: FetchRequest) -> FetchRequest {
-    FetchRequest { min_bytes, max_wait_ms: PATIENCE.as_millis() as i32 / 2, ..request }
+    FetchRequest { min_bytes, max_wait_ms: WAIT_TIMEOUT.as_millis() as i32 / 2, ..request }
 }
 
 pub fn bytes_in(fetched: &PartitionData) -> usize {
@@ -132,7 +132,7 @@ impl Rig {
     #[track_caller]
     pub fn read_through(&self, mut consumer: Consumer, last: i64) -> Vec<Row> {
         let mut rows: Vec<Row> = Vec::new();
-        wait_until(&format!("record {last}"), PATIENCE, || {
+        wait_until(&format!("record {last}"), WAIT_TIMEOUT, || {
             let records = self.runtime.block_on(consumer.poll(Duration::from_secs(1))).expect("it is in range");
             rows.extend(records.iter().map(|it| (it.offset, number_in(it.value.as_deref().unwrap_or_default()))));
             rows.last().is_some_and(|(_, number)| *number == last)
@@ -149,10 +149,10 @@ impl Rig {
     /// Sends one request to a partition's leader.
     pub fn request<R: Request>(&self, at: &TopicPartition, request: &R, version: i16) -> R::Response {
         let leader = self.cluster.tools().leader(&at.topic, at.partition);
-        let answer = self.runtime.block_on(async {
-            self.client.connection(leader, Lane::Fetch).await?.request_slow(request, version, PATIENCE).await
+        let response = self.runtime.block_on(async {
+            self.client.connection(leader, Lane::Fetch).await?.request_slow(request, version, WAIT_TIMEOUT).await
         });
-        answer.expect("the leader answers")
+        response.expect("the leader answers")
     }
 
     pub fn fetch(&self, at: &TopicPartition, request: &FetchRequest) -> Vec<PartitionData> {

@@ -8,7 +8,7 @@ use raftsman_bucket::{BucketConfig, ObjectBucket};
 use raftsman_client::{Client, ClientOptions, ConfigChange, ConfigResource, NewTopic, OffsetAt, ResourceKind};
 use raftsman_records::{BatchHeader, split_batches};
 use raftsman_testkit::{
-    ClusterOptions, Minio, PATIENCE, ProcessCluster, ProcessNode, http, wait_until, wait_until_some,
+    ClusterOptions, Minio, ProcessCluster, ProcessNode, WAIT_TIMEOUT, http, wait_until, wait_until_some,
 };
 use raftsman_tiering::{Bucket, BucketError};
 use raftsman_types::{ErrorCode, TopicPartition};
@@ -41,16 +41,16 @@ const SETTINGS: [(&str, &str); 10] = [
 
 pub enum Store {
     /// The bucket is [`Store::path`] in it.
-    Folder(TempDir),
+    Directory(TempDir),
     Minio(Minio),
     Azurite(Azurite),
 }
 
 impl Store {
-    pub fn folder() -> Store {
+    pub fn directory() -> Store {
         let parent = tempfile::tempdir().expect("a temporary folder can be made");
         std::fs::create_dir(Store::path(&parent)).expect("a folder can be made");
-        Store::Folder(parent)
+        Store::Directory(parent)
     }
 
     pub fn minio() -> Store {
@@ -65,7 +65,7 @@ impl Store {
         match self {
             Store::Minio(minio) => minio.settings(),
             Store::Azurite(azurite) => azurite.settings(),
-            Store::Folder(parent) => vec![
+            Store::Directory(parent) => vec![
                 ("remote.log.storage.system.enable".to_owned(), "true".to_owned()),
                 ("remote.storage.url".to_owned(), format!("file://{}", Store::path(parent).display())),
             ],
@@ -128,7 +128,7 @@ impl Rig {
     #[track_caller]
     pub fn wait_until_remote(&self, at: &TopicPartition, offset: i64) -> i64 {
         let start = self.offset(at, OffsetAt::Earliest);
-        wait_until_some(&format!("offset {offset} of {at} to leave the disk"), PATIENCE, || {
+        wait_until_some(&format!("offset {offset} of {at} to leave the disk"), WAIT_TIMEOUT, || {
             let local_start = self.offset(at, OffsetAt::EarliestLocal)?;
             let fetched = self.fetch(at, &fetch_of(&[(at, local_start)])).remove(0);
             assert_ne!(fetched.error_code, ErrorCode::OffsetOutOfRange.code(), "at {local_start}");
@@ -152,9 +152,9 @@ impl Rig {
 
     pub fn console(&self, path: &str) -> Value {
         let asked = ask(self.address(1, "console.listener"), "x-raftsman-console: 1", "GET", path, "");
-        let (status, answer) = asked.expect("the console answers");
-        assert_eq!(status, 200, "{path}: {answer}");
-        answer
+        let (status, response) = asked.expect("the console answers");
+        assert_eq!(status, 200, "{path}: {response}");
+        response
     }
 
     pub fn address(&self, node: i32, listener: &str) -> SocketAddr {
@@ -163,23 +163,23 @@ impl Rig {
     }
 
     /// The folder in the bucket of the topic that has this name now.
-    pub fn folder(&self, topic: &str) -> String {
+    pub fn directory(&self, topic: &str) -> String {
         let described = self.cluster.tools().run("kafka-topics", &["--describe", "--topic", topic]);
         let described = described.expect("the topic is there");
         let id = described.split_whitespace().skip_while(|word| *word != "TopicId:").nth(1).expect("it has an id");
         format!("{}/{id}", self.proxy.cluster_id())
     }
 
-    pub fn objects(&self, folder: &str) -> Vec<String> {
-        let mut keys = self.runtime.block_on(self.bucket.list(folder)).expect("the bucket is up");
+    pub fn objects(&self, directory: &str) -> Vec<String> {
+        let mut keys = self.runtime.block_on(self.bucket.list(directory)).expect("the bucket is up");
         keys.sort();
         keys
     }
 
     /// The batches in all objects of a folder. `None` if one was deleted meanwhile.
-    fn batches(&self, folder: &str) -> Option<Vec<BatchHeader>> {
+    fn batches(&self, directory: &str) -> Option<Vec<BatchHeader>> {
         let mut headers = Vec::new();
-        for key in self.objects(folder).iter().filter(|key| key.ends_with(".log")) {
+        for key in self.objects(directory).iter().filter(|key| key.ends_with(".log")) {
             let bytes = match self.runtime.block_on(self.bucket.get(key, None)) {
                 Err(BucketError::NotFound(_)) => return None,
                 read => read.expect("the bucket is up"),
@@ -194,11 +194,11 @@ impl Rig {
     /// 10690). Returns them.
     #[track_caller]
     pub fn wait_until_tidy(&self, topic: &str) -> Vec<BatchHeader> {
-        let (at, folder) = (at(topic), self.folder(topic));
-        wait_until(&format!("{topic} to be copied"), PATIENCE, || self.of_topic(LAG, topic) == 0);
-        wait_until_some(&format!("the bucket to have only the log of {topic}"), PATIENCE, || {
+        let (at, directory) = (at(topic), self.directory(topic));
+        wait_until(&format!("{topic} to be copied"), WAIT_TIMEOUT, || self.of_topic(LAG, topic) == 0);
+        wait_until_some(&format!("the bucket to have only the log of {topic}"), WAIT_TIMEOUT, || {
             let copied = self.offset(&at, OffsetAt::LatestTiered);
-            let batches = self.batches(&folder)?;
+            let batches = self.batches(&directory)?;
             let is_kept = |offset: &i64| batches.iter().any(|it| (it.base_offset..it.next_offset()).contains(offset));
             let lost = (self.offset(&at, OffsetAt::Earliest)?..=copied.unwrap_or(-1)).find(|offset| !is_kept(offset));
             assert_eq!(lost, None, "the bucket lacks an offset of {topic}");

@@ -330,8 +330,8 @@ mod tests {
     #[test]
     fn a_run_without_tests_does_not_count_as_passed() {
         let none = "running 0 tests\n\ntest result: ok. 0 passed; 0 failed; 0 ignored; 0 measured; 51 filtered out\n";
-        let refused = ran(true, none).passed_without_bug().unwrap_err();
-        assert!(refused.starts_with("0 tests ran"), "{refused}");
+        let rejected = ran(true, none).passed_without_bug().unwrap_err();
+        assert!(rejected.starts_with("0 tests ran"), "{rejected}");
         let ignored = "test result: ok. 0 passed; 0 failed; 2 ignored; 0 measured; 0 filtered out\n";
         assert!(ran(true, ignored).passed_without_bug().is_err());
         let some = "test result: ok. 2 passed; 0 failed; 1 ignored; 0 measured; 0 filtered out; finished in 0.0s\n";
@@ -348,8 +348,8 @@ mod tests {
     #[test]
     fn a_test_that_fails_without_a_bug_is_an_error() {
         let failed = "tool missing\ntest result: FAILED. 3 passed; 1 failed; 0 ignored; 0 measured; 0 filtered out\n";
-        let refused = ran(false, failed).passed_without_bug().unwrap_err();
-        assert!(refused.contains("tool missing"), "{refused}");
+        let rejected = ran(false, failed).passed_without_bug().unwrap_err();
+        assert!(rejected.contains("tool missing"), "{rejected}");
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub struct TestProgram {
     /// Whether it holds unit tests rather than those of the folder `tests`.
     pub is_unit: bool,
     pub path: PathBuf,
-    pub folder: PathBuf,
+    pub directory: PathBuf,
 }
 
 /// A cargo command in the folder of the workspace.
@@ -79,9 +79,9 @@ pub fn built_binary() -> Result<PathBuf, String> {
 
 /// Cargo's arguments for the test programs of a crate. `--tests` would add the system tests.
 fn test_targets(name: &str) -> Vec<String> {
-    let folder = root().join("crates").join(name);
-    let mut targets = vec![if folder.join("src/lib.rs").exists() { "--lib" } else { "--bins" }.to_owned()];
-    for path in std::fs::read_dir(folder.join("tests")).into_iter().flatten().flatten().map(|entry| entry.path()) {
+    let directory = root().join("crates").join(name);
+    let mut targets = vec![if directory.join("src/lib.rs").exists() { "--lib" } else { "--bins" }.to_owned()];
+    for path in std::fs::read_dir(directory.join("tests")).into_iter().flatten().flatten().map(|entry| entry.path()) {
         if path.join("main.rs").exists() || path.extension().is_some_and(|extension| extension == "rs") {
             targets.push(format!("--test={}", path.file_stem().unwrap_or_default().display()));
         }
@@ -101,7 +101,7 @@ fn programs(mut build: Command) -> Result<Vec<TestProgram>, String> {
 
 fn test_program(message: &Value) -> Option<TestProgram> {
     let path = message["executable"].as_str().filter(|_| message["profile"]["test"] == true)?;
-    let folder = PathBuf::from(message["manifest_path"].as_str()?).parent()?.to_owned();
-    let package = folder.file_name()?.to_str()?.to_owned();
-    Some(TestProgram { package, is_unit: message["target"]["kind"][0] != "test", path: path.into(), folder })
+    let directory = PathBuf::from(message["manifest_path"].as_str()?).parent()?.to_owned();
+    let package = directory.file_name()?.to_str()?.to_owned();
+    Some(TestProgram { package, is_unit: message["target"]["kind"][0] != "test", path: path.into(), directory })
 }

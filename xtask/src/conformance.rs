@@ -58,7 +58,7 @@ pub(crate) fn run(Arguments { mut selection, quick, long, all }: Arguments) -> R
     let binary = built_binary()?;
     let out = target().join("conformance");
     let _lock = lock(&out)?;
-    let excluded = if all { Vec::new() } else { exclusions(&read(&folder().join("excluded.tsv"))?)? };
+    let excluded = if all { Vec::new() } else { exclusions(&read(&directory().join("excluded.tsv"))?)? };
     let skip = out.join("skip.txt");
     fs::write(&skip, excluded.join("\n")).map_err(|error| format!("{}: {error}", skip.display()))?;
     // The listed classes run beside other tests.
@@ -88,7 +88,7 @@ pub(crate) fn run(Arguments { mut selection, quick, long, all }: Arguments) -> R
     }
 }
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     root().join("tests/conformance")
 }
 
@@ -103,14 +103,14 @@ fn exclusions(lines: &str) -> Result<Vec<String>, String> {
 
 /// The classes in a file of `tests/conformance`.
 fn listed_classes(file: &str) -> Result<Vec<String>, String> {
-    let lines = read(&folder().join(file))?;
+    let lines = read(&directory().join(file))?;
     Ok(lines.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned).collect())
 }
 
 /// Waits until no other run writes its results to the folder. Dropping the file releases the lock.
-fn lock(folder: &Path) -> Result<File, String> {
-    let path = folder.join("lock");
-    let locked = fs::create_dir_all(folder).and_then(|()| File::create(&path)).and_then(|file| {
+fn lock(directory: &Path) -> Result<File, String> {
+    let path = directory.join("lock");
+    let locked = fs::create_dir_all(directory).and_then(|()| File::create(&path)).and_then(|file| {
         file.lock()?;
         Ok(file)
     });
@@ -241,6 +241,6 @@ mod tests {
     fn every_exclusion_has_a_reason() {
         assert_eq!(exclusions("# why\nA#one\tits own fault\n").unwrap(), ["A#one"]);
         assert!(exclusions("A").is_err() && exclusions("A\t ").is_err());
-        exclusions(&read(&folder().join("excluded.tsv")).unwrap()).unwrap();
+        exclusions(&read(&directory().join("excluded.tsv")).unwrap()).unwrap();
     }
 }

@@ -39,7 +39,7 @@ fn install() -> Result<(), String> {
 
 /// Runs ruff on a folder and the other tools on these files in it. Returns the tools that found
 /// something, with their output.
-fn check(folder: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>, String> {
+fn check(directory: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>, String> {
     let (python, modules) = (target().join("compat/venv/bin"), target().join("compat/linters/node_modules"));
     let select =
         |is_wanted: &dyn Fn(&str) -> bool| files.iter().copied().filter(|file| is_wanted(file)).collect::<Vec<_>>();
@@ -57,13 +57,13 @@ fn check(folder: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>, S
         ("ruff", python.join("ruff"), words("check --no-cache"), vec!["."]),
         ("ruff format", python.join("ruff"), words("format --check --no-cache"), vec!["."]),
         ("mypy", python.join("mypy"), words(mypy), select(&|file| file.ends_with(".py") && !is_test(file))),
-        ("shellcheck", "shellcheck".into(), words("--"), select(&|file| is_shell(&folder.join(file)))),
+        ("shellcheck", "shellcheck".into(), words("--"), select(&|file| is_shell(&directory.join(file)))),
         ("eslint", modules.join(".bin/eslint"), eslint, select(&is_javascript)),
         ("tsc", modules.join(".bin/tsc"), tsc, select(&|file| is_javascript(file) && !is_test(file))),
     ];
     let mut findings = Vec::new();
     for (name, program, flags, files) in tools.into_iter().filter(|(.., files)| !files.is_empty()) {
-        let result = output(Command::new(program).args(flags).args(&files).env("NODE_PATH", &modules), folder)?;
+        let result = output(Command::new(program).args(flags).args(&files).env("NODE_PATH", &modules), directory)?;
         let text = printed(&result);
         // tsc also reports on the older files that new ones import.
         let is_about_other_file = |line: &str| {
@@ -84,8 +84,8 @@ fn is_shell(path: &Path) -> bool {
     path.extension().map_or_else(|| std::fs::read_to_string(path).is_ok_and(has_shebang), |extension| extension == "sh")
 }
 
-fn output(command: &mut Command, folder: &Path) -> Result<Output, String> {
-    command.current_dir(folder).output().map_err(|error| format!("{command:?}: {error}"))
+fn output(command: &mut Command, directory: &Path) -> Result<Output, String> {
+    command.current_dir(directory).output().map_err(|error| format!("{command:?}: {error}"))
 }
 
 fn printed(output: &Output) -> String {
@@ -100,7 +100,7 @@ mod tests {
     #[ignore = "needs Python and Node.js"]
     fn each_tool_finds_what_is_planted_in_new_files_only() {
         install().unwrap_or_else(|why| panic!("skipped: {why}"));
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let files = [
             ("older.js", "export function twice(n) {\n  return 2 * n;\n}\n"),
             ("good.js", "import { twice } from \"./older.js\";\n\ndocument.title = String(twice(1));\n"),
@@ -109,10 +109,10 @@ mod tests {
             ("bad", "#!/bin/sh\nrm $1\n"),
         ];
         for (name, text) in files {
-            std::fs::write(folder.path().join(name), text).unwrap();
+            std::fs::write(directory.path().join(name), text).unwrap();
         }
-        assert_eq!(check(folder.path(), &["good.js"]).unwrap(), []);
-        let findings = check(folder.path(), &["bad.js", "bad.py", "bad"]).unwrap();
+        assert_eq!(check(directory.path(), &["good.js"]).unwrap(), []);
+        let findings = check(directory.path(), &["bad.js", "bad.py", "bad"]).unwrap();
         let tools: Vec<&str> =
             findings.iter().filter(|(_, text)| text.contains("bad")).map(|(tool, _)| *tool).collect();
         assert_eq!(tools, ["mypy", "shellcheck", "eslint", "tsc"], "{findings:?}");

@@ -34,4 +34,4 @@ pub use load::{Load, loads};
 pub use moves::{Move, Reason};
 pub use plan::{Plan, plan, plan_step};
 pub use replicate::add_replicas;
-pub use space::{MOST_BYTES, Space};
+pub use space::{MAX_BYTES, Space};

@@ -8,11 +8,11 @@ use crate::{BrokerAvailability, Cluster, Move, Partition, Reason};
 /// a tenth of each other.
 const COST: f64 = 0.1;
 /// A smaller gain counts as no gain.
-pub(crate) const LEAST_GAIN: f64 = 1e-9;
+pub(crate) const MIN_GAIN: f64 = 1e-9;
 /// The lower limit for the average bytes per broker. In a nearly empty cluster the sizes do not
 /// show where data will accumulate, and a few records are copied quickly, so replicas are spread by
 /// number instead.
-pub(crate) const LEAST_AVERAGE_BYTES: f64 = 67_108_864.0;
+pub(crate) const MIN_AVERAGE_BYTES: f64 = 67_108_864.0;
 
 /// Where all replicas are while a plan is made. Brokers and partitions are named by their indexes.
 ///
@@ -105,7 +105,7 @@ impl<'a> Placement<'a> {
         }
         let counted = || brokers.iter().filter(|b| b.availability != BrokerAvailability::Away);
         let sharing = brokers.iter().filter(|b| b.gives()).count().max(1) as f64;
-        let average_bytes = (counted().map(|b| b.bytes).sum::<u64>() as f64 / sharing).max(LEAST_AVERAGE_BYTES);
+        let average_bytes = (counted().map(|b| b.bytes).sum::<u64>() as f64 / sharing).max(MIN_AVERAGE_BYTES);
         let average_replicas = (counted().map(|b| b.held.len()).sum::<usize>() as f64 / sharing).max(1.0);
         let original = replicas.clone();
         let changed = BTreeMap::new();
@@ -175,7 +175,7 @@ impl<'a> Placement<'a> {
     pub fn worth(&self, at: usize, from: usize, to: usize) -> Option<f64> {
         let gain = self.gain(at, from, to).total();
         let cost = self.size(at) + 1.0 / self.average_replicas;
-        (gain > COST * cost + LEAST_GAIN).then_some(gain / cost)
+        (gain > COST * cost + MIN_GAIN).then_some(gain / cost)
     }
 
     /// The partition's size, compared with what a broker holds on average.

@@ -5,7 +5,7 @@ use crate::{Cluster, Move, drain, leaders, racks, spread};
 
 /// The most rounds of planning. The steps are repeated because a later one can make room for an
 /// earlier one.
-const MOST_ROUNDS: usize = 16;
+const MAX_ROUNDS: usize = 16;
 
 /// The partitions that get new replicas, the most urgent first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -24,12 +24,12 @@ pub fn plan(cluster: &Cluster) -> Plan {
 /// done.
 pub fn plan_step(cluster: &Cluster, most: usize) -> Plan {
     let mut placement = Placement::new(cluster, most);
-    for round in 1..=MOST_ROUNDS {
+    for round in 1..=MAX_ROUNDS {
         let before = placement.changes();
         drain::drain(&mut placement);
         racks::separate(&mut placement);
         spread::spread(&mut placement);
-        if placement.is_full() || placement.changes() == before || round == MOST_ROUNDS {
+        if placement.is_full() || placement.changes() == before || round == MAX_ROUNDS {
             break;
         }
         spread::take_back(&mut placement);

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 /// More bytes than any replica or disk has. Larger figures are capped, so that no sum overflows,
 /// whatever a broker reports.
-pub const MOST_BYTES: u64 = 1 << 46;
+pub const MAX_BYTES: u64 = 1 << 46;
 
 /// How full the disks of a broker are together, in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -17,7 +17,7 @@ impl Space {
         // Directories on the same volume have the same figures.
         let volumes: BTreeSet<(u64, u64)> = directories.into_iter().collect();
         let cut = |(total, usable): &(u64, u64)| {
-            let total = (*total).min(MOST_BYTES);
+            let total = (*total).min(MAX_BYTES);
             Space { used: total.saturating_sub(*usable), total }
         };
         let sum = |one: Space, other: Space| Space { used: one.used + other.used, total: one.total + other.total };

@@ -1,6 +1,6 @@
 //! Evens out bytes and replicas.
 
-use crate::placement::{LEAST_GAIN, Placement};
+use crate::placement::{MIN_GAIN, Placement};
 use crate::{BrokerAvailability, Reason};
 
 /// Moves replicas from the fullest broker to the emptiest until no move is worth it.
@@ -86,9 +86,9 @@ pub(crate) fn take_back(placement: &mut Placement<'_>) {
 
 fn can_return(placement: &Placement<'_>, at: usize, from: usize, home: usize) -> bool {
     let holder = &placement.brokers()[home];
-    let has_room = holder.capacity.saturating_sub(holder.bytes) >= placement.partition(at).bytes;
+    let has_space = holder.capacity.saturating_sub(holder.bytes) >= placement.partition(at).bytes;
     holder.availability != BrokerAvailability::Leaving
-        && has_room
-        && placement.gain(at, from, home).total() >= -LEAST_GAIN
+        && has_space
+        && placement.gain(at, from, home).total() >= -MIN_GAIN
         && placement.racks_after(at, from, home) >= placement.racks_of(at)
 }

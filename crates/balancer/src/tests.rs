@@ -7,7 +7,7 @@ use raftsman_types::BrokerId;
 use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
 
-use crate::placement::{LEAST_AVERAGE_BYTES, average_capacity};
+use crate::placement::{MIN_AVERAGE_BYTES, average_capacity};
 use crate::{Broker, BrokerAvailability, Cluster, Load, Move, Partition, Plan, Reason, loads, plan, plan_step};
 
 const CLUSTERS: u64 = 2_000;
@@ -102,7 +102,7 @@ fn unevenness(cluster: &Cluster) -> f64 {
         .filter(|b| matches!(b.availability, BrokerAvailability::Present | BrokerAvailability::Cordoned));
     let sharing = sharing.count().max(1) as f64;
     let bytes = counted().map(|(_, load)| load.bytes).sum::<u64>() as f64 / sharing;
-    let bytes = bytes.max(LEAST_AVERAGE_BYTES);
+    let bytes = bytes.max(MIN_AVERAGE_BYTES);
     let replicas = (counted().map(|(_, load)| load.replicas).sum::<usize>() as f64 / sharing).max(1.0);
     let of = |(id, load): (&BrokerId, &Load)| {
         let capacity = holders[id].capacity.zip(average_capacity);

@@ -11,7 +11,7 @@ use raftsman_testkit::{ClusterOptions, ENDS_WITH_PARENT, Need, ProcessCluster, i
 use crate::meter::monotonic_ms;
 use crate::processes::{output, raftsman_and_kafka, start_cluster};
 use crate::report::{Result, figure};
-use crate::scratch::in_scratch_folder;
+use crate::scratch::in_scratch_directory;
 use crate::steady::{SteadyProducer, TOPIC};
 
 const PARTITIONS: i32 = 12;
@@ -88,7 +88,9 @@ fn p99_since(producer: &SteadyProducer, since: f64) -> Result<f64> {
 /// Spreads all replicas evenly over these brokers.
 fn reassign(cluster: &ProcessCluster, program: Option<&Path>, brokers: &[i32]) -> Result {
     if program.is_some() {
-        return in_scratch_folder(&target(), "bench-balance", |folder| reassign_on_kafka(cluster, brokers, folder));
+        return in_scratch_directory(&target(), "bench-balance", |directory| {
+            reassign_on_kafka(cluster, brokers, directory)
+        });
     }
     let drained = id_list(cluster.nodes.iter().map(|node| &node.id).filter(|id| !brokers.contains(id)));
     let mut arguments = vec!["--execute", "--throttle", THROTTLE];
@@ -100,9 +102,9 @@ fn reassign(cluster: &ProcessCluster, program: Option<&Path>, brokers: &[i32]) -
 }
 
 /// Follows Kafka's manual: generates a plan, executes it, and verifies that it is carried out.
-fn reassign_on_kafka(cluster: &ProcessCluster, brokers: &[i32], folder: &Path) -> Result {
+fn reassign_on_kafka(cluster: &ProcessCluster, brokers: &[i32], directory: &Path) -> Result {
     let write = |name: &str, text: &str| {
-        let path = folder.join(name);
+        let path = directory.join(name);
         std::fs::write(&path, text).map(|()| path.display().to_string())
     };
     let listed = cluster.tools().run("kafka-topics", &["--list"])?;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, Tools, wait_until};
+use raftsman_testkit::{ClusterOptions, Tools, WAIT_TIMEOUT, wait_until};
 
 use crate::meter::monotonic_ms;
 use crate::processes::start_cluster;
@@ -44,7 +44,9 @@ fn kills(of_controllers: bool) -> Result<Vec<f64>> {
         cluster.node(victim).start();
         tools.wait_until_in_sync(TOPIC, 3);
         if !of_controllers {
-            wait_until("every node to lead", PATIENCE, || partitions_by_leader(&tools).is_ok_and(|led| led.len() == 3));
+            wait_until("every node to lead", WAIT_TIMEOUT, || {
+                partitions_by_leader(&tools).is_ok_and(|led| led.len() == 3)
+            });
         }
         std::thread::sleep(next_kill.saturating_duration_since(Instant::now()));
         // Before the next kill, the client must have found the leaders that have just moved back.

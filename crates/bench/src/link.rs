@@ -18,7 +18,7 @@ use crate::setup::{create_topic, grow_topic};
 
 const BACKLOG_PARTITIONS: i32 = 8;
 const LIVE: &str = "live";
-const PATIENCE: Duration = Duration::from_secs(300);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -72,8 +72,8 @@ pub fn run(options: &Options) -> Result {
         println!("{}, {count} partitions", copier.name());
         let destination = copier.start(&source, LIVE)?;
         grow_topic(&destination.cluster, LIVE, count, count)?;
-        let lags =
-            runtime.block_on(async { timeout(PATIENCE, lags_ms(&source, &destination.cluster, options)).await })??;
+        let lags = runtime
+            .block_on(async { timeout(WAIT_TIMEOUT, lags_ms(&source, &destination.cluster, options)).await })??;
         let [median, p99, max] = [50, 99, 100].map(|percent| lags[(lags.len() - 1) * percent / 100]);
         figure("producer to consumer: median, p99, maximum", format!("{median}, {p99}, {max} ms"), "1000 ms");
         if destination.mirror_maker.is_none() {
@@ -141,12 +141,12 @@ async fn copy_backlog(destination: &Destination, topic: &str, records: u64) -> R
         }
         sleep(Duration::from_millis(20)).await;
     };
-    let before = timeout(PATIENCE, wait_for(records / 4)).await?;
+    let before = timeout(WAIT_TIMEOUT, wait_for(records / 4)).await?;
     if before >= records {
         return Err("the copy finished before it could be measured: raise --megabytes".into());
     }
     let meter = Meter::of_processes(&processes);
-    let copied = gigabytes(timeout(PATIENCE, wait_for(records)).await? - before);
+    let copied = gigabytes(timeout(WAIT_TIMEOUT, wait_for(records)).await? - before);
     let cost = meter.read();
     figure("throughput", format!("{:.0} MB/s", copied * 1e3 / cost.seconds), "");
     figure("CPU per GB, including the destination", format!("{:.2} s", cost.cpu_seconds / copied), "");

@@ -97,7 +97,7 @@ enum Alone {
     },
     /// Cost of each operation on clusters of size n and 10 n
     Growth {
-        #[arg(long, default_value_t = growth::SIZE_MAX, value_parser = count().range(1..=growth::SIZE_MAX as u64))]
+        #[arg(long, default_value_t = growth::MAX_SIZE, value_parser = count().range(1..=growth::MAX_SIZE as u64))]
         size: usize,
         /// Parts of the names of the scenarios to run
         scenarios: Vec<String>,

@@ -156,11 +156,11 @@ pub fn resident_kib(process_id: u32) -> Option<f64> {
 
 /// Syncs a folder's file system, and returns the bytes that all processes and the kernel have ever
 /// written to its block device. `None` if it has no such device, as tmpfs.
-pub fn sync_and_count_disk_bytes(folder: &Path) -> Result<Option<u64>> {
+pub fn sync_and_count_disk_bytes(directory: &Path) -> Result<Option<u64>> {
     const SECTOR_BYTES: u64 = 512;
-    let folder = File::open(folder)?;
-    syncfs(&folder)?;
-    let device = folder.metadata()?.dev();
+    let directory = File::open(directory)?;
+    syncfs(&directory)?;
+    let device = directory.metadata()?.dev();
     let stat = PathBuf::from(format!("/sys/dev/block/{}:{}/stat", major(device), minor(device)));
     if !stat.exists() {
         return Ok(None);

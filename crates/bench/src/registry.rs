@@ -11,7 +11,7 @@ use futures::future::try_join_all;
 use raftsman_protocol::messages::produce::ProduceRequest;
 use raftsman_records::{BatchBuilder, Compression, NO_TIMESTAMP};
 use raftsman_testkit::{
-    ClusterOptions, ENDS_WITH_PARENT, Identity, PATIENCE, ProcessCluster, free_ports, http, try_wait_until,
+    ClusterOptions, ENDS_WITH_PARENT, Identity, ProcessCluster, WAIT_TIMEOUT, free_ports, http, try_wait_until,
 };
 
 use crate::connection::{block_on, connect, write};
@@ -41,8 +41,8 @@ pub struct Options {
     #[arg(long, value_name = "COMMAND")]
     other: Option<String>,
     /// How many seconds the other registry gets to load all versions
-    #[arg(long, default_value_t = 300)]
-    patience: u64,
+    #[arg(long = "patience", default_value_t = 300)]
+    max_wait: u64,
 }
 
 pub fn run(options: &Options) -> Result {
@@ -59,7 +59,7 @@ pub fn run(options: &Options) -> Result {
 fn compare_lookups(cluster: &mut ProcessCluster, options: &Options) -> Result {
     let mut others = None;
     if let Some(command) = &options.other {
-        let (_running, address) = start_other(cluster, command, FEW_VERSIONS, PATIENCE)?
+        let (_running, address) = start_other(cluster, command, FEW_VERSIONS, WAIT_TIMEOUT)?
             .ok_or("the other registry does not serve the schemas at 127.0.0.1:$PORT")?;
         others = Some(lookups(address, FEW_VERSIONS, options)?);
     }
@@ -84,7 +84,7 @@ fn compare_loading(cluster: &mut ProcessCluster, options: &Options) -> Result {
     figure("  memory with the registry off", format!("{:.1} MiB", median(memory_mib(cluster))), "");
     if let Some(command) = &options.other {
         let begin = Instant::now();
-        let other = start_other(cluster, command, versions, Duration::from_secs(options.patience))?;
+        let other = start_other(cluster, command, versions, Duration::from_secs(options.max_wait))?;
         let time = format!("{}{:.1} s", if other.is_none() { "over " } else { "" }, begin.elapsed().as_secs_f64());
         figure("  start of the other registry to the last id", time, "");
     }
@@ -128,16 +128,16 @@ fn fill(cluster: &ProcessCluster, indexes: Range<u32>) -> Result {
 fn restart_with_registry(cluster: &mut ProcessCluster, id: u32) -> Result<(SocketAddr, Duration)> {
     let node = cluster.node(1);
     let address = node.free_address();
-    node.stop(PATIENCE);
+    node.stop(WAIT_TIMEOUT);
     node.set(LISTENER, &address.to_string());
     let begin = Instant::now();
     node.start();
-    try_wait_until("the registry to load", PATIENCE, || serves(address, id))?;
+    try_wait_until("the registry to load", WAIT_TIMEOUT, || serves(address, id))?;
     Ok((address, begin.elapsed()))
 }
 
 fn restart_without_registry(cluster: &mut ProcessCluster) {
-    cluster.node(1).stop(PATIENCE);
+    cluster.node(1).stop(WAIT_TIMEOUT);
     cluster.node(1).unset(LISTENER);
     cluster.start_nodes();
     cluster.tools().wait_until_in_sync(TOPIC, 1);
@@ -148,7 +148,7 @@ fn start_other(
     cluster: &ProcessCluster,
     command: &str,
     id: u32,
-    patience: Duration,
+    max_wait: Duration,
 ) -> Result<Option<(Running, SocketAddr)>> {
     let [address] = free_ports(Ipv4Addr::LOCALHOST);
     let mut shell = Command::new("env");
@@ -159,7 +159,7 @@ fn start_other(
         if let Some(status) = running.0.try_wait()? {
             return Err(format!("the other registry ended with {status}").into());
         }
-        if begin.elapsed() > patience {
+        if begin.elapsed() > max_wait {
             return Ok(None);
         }
         // Asking more often would slow its loading.

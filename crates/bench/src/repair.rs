@@ -13,7 +13,7 @@ use crate::report::{Result, figure};
 
 const TOPIC: &str = "repaired";
 const RECORD_BYTES: u64 = 10_000;
-const SEGMENT_BYTES_MAX: u64 = 1 << 30;
+const MAX_SEGMENT_BYTES: u64 = 1 << 30;
 
 pub fn run(megabytes: u64) -> Result {
     let [address] = free_ports(Ipv4Addr::LOCALHOST);
@@ -21,7 +21,7 @@ pub fn run(megabytes: u64) -> Result {
     cluster.node(1).set("health.listener", &address.to_string());
     cluster.start_nodes();
     let (tools, bytes) = (cluster.tools(), megabytes * 1_000_000);
-    let segment_bytes = (bytes / 4).min(SEGMENT_BYTES_MAX);
+    let segment_bytes = (bytes / 4).min(MAX_SEGMENT_BYTES);
     let configs = [("segment.bytes".to_owned(), segment_bytes.to_string())].into_iter().collect();
     tools.create(&NewTopic { name: TOPIC.to_owned(), assignments: vec![vec![1, 2]], configs, ..NewTopic::default() });
     tools.wait_until_in_sync(TOPIC, 2);

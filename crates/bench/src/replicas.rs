@@ -18,7 +18,7 @@ use rustix::fs::FlockOperation;
 
 use crate::meter::{Cost, Meter, resident_kib};
 use crate::report::{Result, figure};
-use crate::scratch::in_scratch_folder;
+use crate::scratch::in_scratch_directory;
 
 const NOW: WallTime = WallTime(1_700_000_000_000);
 const PARTITIONS_PER_TOPIC: usize = 100;
@@ -26,7 +26,7 @@ const BATCHES: usize = 4;
 const AIM: &str = "10,000 in 2 s";
 
 pub fn run(replicas: usize, threads: usize, parent: &Path) -> Result {
-    in_scratch_folder(parent, "bench-replicas", |directory| measure(directory, replicas, threads))
+    in_scratch_directory(parent, "bench-replicas", |directory| measure(directory, replicas, threads))
 }
 
 fn measure(directory: &Path, replicas: usize, threads: usize) -> Result {

@@ -14,7 +14,7 @@ use crate::report::{Result, figure};
 
 const TOPIC: &str = "rolling";
 const TICK: Duration = Duration::from_millis(20);
-const PATIENCE: Duration = Duration::from_secs(300);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// An acknowledged record.
 struct Ack {
@@ -39,7 +39,7 @@ pub fn run(partitions: i32, rate: u32) -> Result {
     for id in 1..=3 {
         let began = Instant::now();
         phases.push((format!("restart of node {id}"), began));
-        cluster.node(id).stop(PATIENCE);
+        cluster.node(id).stop(WAIT_TIMEOUT);
         let leaderless = tools.describe(TOPIC)?.iter().filter(|p| p.leader.is_none_or(|leader| leader == id)).count();
         let stopped = format!("{:.1} s, {leaderless}", began.elapsed().as_secs_f64());
         figure(&format!("node {id}: time to stop, partitions left without a leader"), stopped, "none left");
@@ -64,7 +64,7 @@ pub fn run(partitions: i32, rate: u32) -> Result {
         history.send(ack.partition, &*ack.name);
         history.settle(&ack.name, Outcome::Acked(ack.offset));
     }
-    let verdict = history.judge(&runtime.block_on(read_log(&bootstrap, TOPIC, partitions, PATIENCE))?);
+    let verdict = history.judge(&runtime.block_on(read_log(&bootstrap, TOPIC, partitions, WAIT_TIMEOUT))?);
     figure("acknowledged records, lost ones", format!("{}, {}", acks.len(), verdict.lost.len()), "none lost");
     if verdict.is_clean() { Ok(()) } else { Err(verdict.to_string().into()) }
 }
@@ -73,7 +73,7 @@ pub fn run(partitions: i32, rate: u32) -> Result {
 /// preferred replica leads.
 fn wait_for(tools: &Tools, condition: impl Fn(usize, bool) -> bool) -> Result {
     let began = Instant::now();
-    while began.elapsed() < PATIENCE {
+    while began.elapsed() < WAIT_TIMEOUT {
         // Describing so many partitions more often would be a load of its own.
         std::thread::sleep(Duration::from_secs(1));
         let Ok(partitions) = tools.describe(TOPIC) else { continue };

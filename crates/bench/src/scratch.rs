@@ -6,14 +6,14 @@ use rustix::fs::{Advice, fadvise};
 use crate::report::Result;
 
 /// Runs `measure` in an empty folder `name` below `parent`, and removes that folder afterwards.
-pub fn in_scratch_folder<T>(parent: &Path, name: &str, measure: impl FnOnce(&Path) -> Result<T>) -> Result<T> {
-    let folder = parent.join(name);
-    if folder.exists() {
-        fs::remove_dir_all(&folder)?;
+pub fn in_scratch_directory<T>(parent: &Path, name: &str, measure: impl FnOnce(&Path) -> Result<T>) -> Result<T> {
+    let directory = parent.join(name);
+    if directory.exists() {
+        fs::remove_dir_all(&directory)?;
     }
-    fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let outcome = measure(&folder);
-    fs::remove_dir_all(&folder)?;
+    fs::create_dir_all(&directory).map_err(|error| format!("{}: {error}", directory.display()))?;
+    let outcome = measure(&directory);
+    fs::remove_dir_all(&directory)?;
     outcome
 }
 

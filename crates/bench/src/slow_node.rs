@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
-use raftsman_testkit::{ClusterOptions, CpuStarvation, PATIENCE, Tools, try_wait_until};
+use raftsman_testkit::{ClusterOptions, CpuStarvation, Tools, WAIT_TIMEOUT, try_wait_until};
 
 use crate::meter::monotonic_ms;
 use crate::processes::start_cluster;
@@ -33,7 +33,7 @@ fn measure(fault: &str, is_disk: bool) -> Result {
     if let Some(disk) = cluster.disk(SLOW_NODE) {
         disk.add_fault(DiskFault::Slow(DiskCall::Flush, DiskFiles::All, DELAY));
     }
-    try_wait_until("the slow node to leave all ISRs", PATIENCE, || {
+    try_wait_until("the slow node to leave all ISRs", WAIT_TIMEOUT, || {
         healthy_node.describe(TOPIC).is_ok_and(|all| all.iter().all(|partition| !partition.isr.contains(&SLOW_NODE)))
     })?;
     figure(
@@ -51,7 +51,7 @@ fn measure(fault: &str, is_disk: bool) -> Result {
 fn latencies(producer: &SteadyProducer, from_ms: f64, to_ms: f64) -> Result<String> {
     let mut latencies = Vec::new();
     loop {
-        let ack = producer.next_ack(PATIENCE)?;
+        let ack = producer.next_ack(WAIT_TIMEOUT)?;
         if (from_ms..to_ms).contains(&ack.sent_ms) {
             latencies.push(ack.acked_ms - ack.sent_ms);
         }

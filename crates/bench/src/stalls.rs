@@ -4,7 +4,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT};
 
 use crate::meter::monotonic_ms;
 use crate::processes::start_cluster;
@@ -24,7 +24,7 @@ pub fn run() -> Result {
         let ack = producer.next_ack(LONG_GAP).or_else(|_| {
             let threads = waiting_for_the_disk(&cluster).join(", ");
             println!("  no ack for {LONG_GAP:?}; threads that wait for the disk: {threads}");
-            producer.next_ack(PATIENCE)
+            producer.next_ack(WAIT_TIMEOUT)
         })?;
         gaps.push((ack.acked_ms - last).max(0.0));
         last = ack.acked_ms;

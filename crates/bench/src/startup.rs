@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, raftsman_binary};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, raftsman_binary};
 
 use crate::report::{Result, figure, spread};
 
@@ -36,7 +36,7 @@ fn start(nodes: usize) -> Result<(f64, f64)> {
     }
     let address = cluster.nodes[0].client_address;
     while TcpStream::connect(address).is_err() {
-        if begin.elapsed() > PATIENCE {
+        if begin.elapsed() > WAIT_TIMEOUT {
             return Err(format!("{address} does not listen:\n{}", cluster.nodes[0].output()).into());
         }
         std::thread::yield_now();

@@ -3,7 +3,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
-use raftsman_testkit::{Need, PATIENCE, ProcessCluster, python};
+use raftsman_testkit::{Need, ProcessCluster, WAIT_TIMEOUT, python};
 
 use crate::meter::monotonic_ms;
 use crate::report::Result;
@@ -69,7 +69,7 @@ impl SteadyProducer {
     pub fn first_acks_after(&self, since: f64, mut partitions: Vec<i32>) -> Result<Vec<f64>> {
         let mut times = Vec::new();
         while !partitions.is_empty() {
-            let ack = self.next_ack(PATIENCE).map_err(|error| format!("partitions {partitions:?}: {error}"))?;
+            let ack = self.next_ack(WAIT_TIMEOUT).map_err(|error| format!("partitions {partitions:?}: {error}"))?;
             if ack.sent_ms > since && partitions.contains(&ack.partition) {
                 partitions.retain(|partition| *partition != ack.partition);
                 times.push(ack.acked_ms - since);

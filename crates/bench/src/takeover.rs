@@ -17,9 +17,9 @@ use crate::report::{Result, figure};
 use crate::setup::{create_topic, wait_until_in_sync};
 
 const TOPIC: &str = "takeover";
-const PATIENCE: Duration = Duration::from_secs(900);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(900);
 /// With small batches on many partitions, Kafka would need an hour to store the data.
-const RECORD_BYTES_MAX: u64 = 500_000;
+const MAX_RECORD_BYTES: u64 = 500_000;
 const PARTITIONS_AT_ONCE: i32 = 200;
 
 #[derive(clap::Args)]
@@ -47,7 +47,7 @@ pub fn run(options: &Options) -> Result {
         cluster.kill_all_at_once();
     }
     for node in &mut cluster.nodes {
-        node.stop(PATIENCE);
+        node.stop(WAIT_TIMEOUT);
         node.run_program(None);
         // Otherwise Raftsman's first syncs would wait for Kafka's writes.
         sync_and_count_disk_bytes(node.directory())?;
@@ -94,7 +94,7 @@ fn start_kafka(options: &Options) -> Result<ProcessCluster> {
 fn fill(runtime: &Runtime, cluster: &ProcessCluster, options: &Options) -> Result {
     let producer = producer(cluster, Acks::Leader)?;
     let bytes = (options.gigabytes * 1e9 / f64::from(options.nodes) / f64::from(options.partitions)) as u64;
-    let rounds = bytes.div_ceil(RECORD_BYTES_MAX).max(1);
+    let rounds = bytes.div_ceil(MAX_RECORD_BYTES).max(1);
     let value = Bytes::from(vec![b'x'; (bytes / rounds) as usize]);
     for first in (0..rounds).flat_map(|_| (0..options.partitions).step_by(PARTITIONS_AT_ONCE as usize)) {
         write_to_each(runtime, &producer, first..options.partitions.min(first + PARTITIONS_AT_ONCE), Some(&value))?;
@@ -103,8 +103,8 @@ fn fill(runtime: &Runtime, cluster: &ProcessCluster, options: &Options) -> Resul
 }
 
 fn producer(cluster: &ProcessCluster, acks: Acks) -> Result<Producer> {
-    let client = cluster.access().client(ClientOptions { api_timeout: PATIENCE, ..ClientOptions::default() })?;
-    let (is_idempotent, delivery_timeout) = (acks == Acks::All, PATIENCE);
+    let client = cluster.access().client(ClientOptions { api_timeout: WAIT_TIMEOUT, ..ClientOptions::default() })?;
+    let (is_idempotent, delivery_timeout) = (acks == Acks::All, WAIT_TIMEOUT);
     Ok(Producer::new(client, ProducerOptions { acks, is_idempotent, delivery_timeout, ..ProducerOptions::default() }))
 }
 

@@ -14,7 +14,7 @@ use tokio::runtime::{Handle, Runtime};
 
 use crate::clouds::{self, CloudStore, shown};
 use crate::config::Location;
-use crate::folder::Folder;
+use crate::directory::LocalDirectory;
 use crate::{BucketConfig, InvalidBucket, Lookup};
 
 /// Ends a request to a cloud that makes progress forever. `transport` ends those that stall.
@@ -53,7 +53,7 @@ pub struct ObjectBucket {
 #[derive(Clone)]
 enum Store {
     Cloud(CloudStore),
-    Folder(Folder),
+    LocalDirectory(LocalDirectory),
 }
 
 impl ObjectBucket {
@@ -64,7 +64,9 @@ impl ObjectBucket {
     /// Credentials or certificates are missing or malformed.
     pub fn open(config: &BucketConfig, variables: Lookup<'_>) -> Result<ObjectBucket, InvalidBucket> {
         let (store, secrets) = match &config.location {
-            Location::Folder(folder) => (Store::Folder(Folder::new(folder.clone())), Vec::new()),
+            Location::LocalDirectory(directory) => {
+                (Store::LocalDirectory(LocalDirectory::new(directory.clone())), Vec::new())
+            }
             Location::Cloud { cloud, name, prefix } => {
                 let (store, secrets) = clouds::store(config, variables, (*cloud, name, prefix))?;
                 (Store::Cloud(store), secrets)
@@ -87,8 +89,8 @@ impl ObjectBucket {
     /// for it after a restart. Has no effect on other stores.
     #[must_use]
     pub fn with_state_file(mut self, path: PathBuf) -> ObjectBucket {
-        if let Store::Folder(folder) = &mut self.store {
-            folder.use_state_file(path);
+        if let Store::LocalDirectory(directory) = &mut self.store {
+            directory.use_state_file(path);
         }
         self
     }
@@ -101,7 +103,7 @@ impl ObjectBucket {
     ///
     /// # Errors
     /// The request failed.
-    pub async fn folders(&self) -> Result<Vec<String>, BucketError> {
+    pub async fn prefixes(&self) -> Result<Vec<String>, BucketError> {
         let list = |store: Arc<dyn ObjectStore>| async move { store.list_with_delimiter(None).await };
         let listed = self.run(("listing", ""), MANY_OBJECTS_DEADLINE, list).await?;
         Ok(listed.common_prefixes.into_iter().map(String::from).collect())
@@ -110,18 +112,18 @@ impl ObjectBucket {
     async fn run<T: Send + 'static, F: Future<Output = Result<T, Error>> + Send + 'static>(
         &self,
         (verb, key): (&str, &str),
-        folder_deadline: Duration,
+        prefix_deadline: Duration,
         request: impl FnOnce(Arc<dyn ObjectStore>) -> F + Send + 'static,
     ) -> Result<T, BucketError> {
         let (store, path) = (self.store.clone(), key.to_owned());
-        let deadline = if matches!(store, Store::Folder(_)) { folder_deadline } else { CLOUD_DEADLINE };
+        let deadline = if matches!(store, Store::LocalDirectory(_)) { prefix_deadline } else { CLOUD_DEADLINE };
         let request = async move {
             match store {
                 Store::Cloud(cloud) => request(cloud.objects).await,
-                Store::Folder(folder) => {
-                    let outcome = request(Arc::new(folder.open(&path).await?)).await;
+                Store::LocalDirectory(directory) => {
+                    let outcome = request(Arc::new(directory.open(&path).await?)).await;
                     // The disk may have been unmounted during the request.
-                    folder.open(&path).await.and(outcome)
+                    directory.open(&path).await.and(outcome)
                 }
             }
         };
@@ -193,7 +195,7 @@ impl Bucket for ObjectBucket {
             match self.run(("reading", key), deadline_for(wanted.unwrap_or(LARGE_OBJECT_BYTES)), get).await? {
                 None => Err(BucketError::NotFound(key.to_owned())),
                 Some(bytes) if wanted.is_some_and(|wanted| wanted != bytes.len() as u64) => {
-                    Err(BucketError::Damaged { key: key.to_owned(), reason: "it is truncated".to_owned() })
+                    Err(BucketError::Corrupt { key: key.to_owned(), reason: "it is truncated".to_owned() })
                 }
                 Some(bytes) => Ok(bytes),
             }
@@ -205,7 +207,7 @@ impl Bucket for ObjectBucket {
             let Some(first) = keys.first().cloned() else { return Ok(()) };
             let fallback = match &self.store {
                 Store::Cloud(cloud) => cloud.without_bulk_delete.clone(),
-                Store::Folder(_) => None,
+                Store::LocalDirectory(_) => None,
             };
             let delete = |store: Arc<dyn ObjectStore>| async move {
                 match (delete_all(&*store, keys.clone()).await, fallback) {
@@ -218,13 +220,13 @@ impl Bucket for ObjectBucket {
         })
     }
 
-    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
-        let path = Path::parse(folder);
+    fn list<'a>(&'a self, directory: &'a str) -> BucketFuture<'a, Vec<String>> {
+        let path = Path::parse(directory);
         let list = |store: Arc<dyn ObjectStore>| async move {
             let objects = store.list(Some(&path?));
             objects.map_ok(|object| String::from(object.location)).try_collect::<Vec<_>>().await
         };
-        Box::pin(self.run(("listing", folder), MANY_OBJECTS_DEADLINE, list))
+        Box::pin(self.run(("listing", directory), MANY_OBJECTS_DEADLINE, list))
     }
 }
 

@@ -51,13 +51,13 @@ pub(crate) fn store(
         }
     };
     let secrets = sources.secrets.into_inner();
-    let refused =
+    let rejected =
         |error| InvalidBucket(format!("the settings of {} are unusable: {}", config.url, shown(&error, &secrets)));
-    let prefix = object_store::path::Path::parse(prefix).map_err(|error| refused(error.into()))?;
+    let prefix = object_store::path::Path::parse(prefix).map_err(|error| rejected(error.into()))?;
     let prefixed =
         |store: Box<dyn ObjectStore>| -> Arc<dyn ObjectStore> { Arc::new(PrefixStore::new(store, prefix.clone())) };
-    let objects = prefixed(store.map_err(refused)?);
-    let without_bulk_delete = without_bulk_delete.transpose().map_err(refused)?.map(prefixed);
+    let objects = prefixed(store.map_err(rejected)?);
+    let without_bulk_delete = without_bulk_delete.transpose().map_err(rejected)?.map(prefixed);
     Ok((CloudStore { objects, without_bulk_delete }, secrets))
 }
 
@@ -67,7 +67,7 @@ fn boxed(store: impl ObjectStore) -> Box<dyn ObjectStore> {
 
 /// An error with its causes, in one short line. A store's refusal may quote the request's keys.
 pub(crate) fn shown(error: &object_store::Error, secrets: &[String]) -> String {
-    const LONGEST: usize = 600;
+    const MAX_CHARS: usize = 600;
     let mut text = error.to_string();
     for cause in std::iter::successors(std::error::Error::source(error), |error| error.source()) {
         let cause = cause.to_string();
@@ -76,7 +76,7 @@ pub(crate) fn shown(error: &object_store::Error, secrets: &[String]) -> String {
         }
     }
     let text = secrets.iter().fold(text, |text, secret| text.replace(secret, "[hidden]"));
-    text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(LONGEST).collect()
+    text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(MAX_CHARS).collect()
 }
 
 struct Sources<'a> {

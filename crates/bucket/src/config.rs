@@ -28,7 +28,7 @@ const CLOUDS: [(Cloud, &str, Setting<String>); 3] = [
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Location {
-    Folder(PathBuf),
+    LocalDirectory(PathBuf),
     Cloud { cloud: Cloud, name: String, prefix: String },
 }
 
@@ -57,7 +57,7 @@ pub struct BucketConfig {
     pub(crate) key_file: Option<String>,
     pub(crate) token: Option<String>,
     pub(crate) proxy: Option<String>,
-    pub(crate) authorities_file: Option<String>,
+    pub(crate) ca_bundle_file: Option<String>,
 }
 
 impl fmt::Debug for BucketConfig {
@@ -115,7 +115,7 @@ impl BucketConfig {
             key_file: settings.text(node::RSM_GCS_CREDENTIALS_PATH),
             token: settings.one_of(&[node::REMOTE_STORAGE_TOKEN, node::RSM_AZURE_SAS_TOKEN])?,
             proxy: settings.text(node::REMOTE_STORAGE_PROXY),
-            authorities_file: settings.text(node::REMOTE_STORAGE_CA_LOCATION),
+            ca_bundle_file: settings.text(node::REMOTE_STORAGE_CA_LOCATION),
         })
     }
 
@@ -188,7 +188,7 @@ fn parse_url(url: &str) -> Result<Location, InvalidBucket> {
     let parse = || {
         let (scheme, rest) = url.split_once("://")?;
         if scheme == "file" {
-            return rest.starts_with('/').then(|| Location::Folder(rest.into()));
+            return rest.starts_with('/').then(|| Location::LocalDirectory(rest.into()));
         }
         let (cloud, ..) = CLOUDS.iter().find(|(_, known, _)| *known == scheme)?;
         let (name, prefix) = rest.split_once('/').unwrap_or((rest, ""));

@@ -55,7 +55,7 @@ impl HttpConnector for Connector {
 
 fn tls(config: &BucketConfig) -> Result<ClientConfig, InvalidBucket> {
     let setting = node::REMOTE_STORAGE_CA_LOCATION;
-    let certificates = match &config.authorities_file {
+    let certificates = match &config.ca_bundle_file {
         Some(path) => CertificateDer::pem_file_iter(path)
             .and_then(Iterator::collect::<Result<Vec<_>, _>>)
             .map_err(|error| InvalidBucket(format!("{setting}={path} cannot be read: {error}")))?,

@@ -5,12 +5,12 @@
 //! credential provider.
 //!
 //! Reading order: `config` (the settings), `clouds` (a store from them), `bucket` (its requests),
-//! then `transport` and `folder` (how an outage is told from a missing object).
+//! then `transport` and `directory` (how an outage is told from a missing object).
 
 mod bucket;
 mod clouds;
 mod config;
-mod folder;
+mod directory;
 mod http;
 mod transport;
 

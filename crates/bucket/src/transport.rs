@@ -20,8 +20,8 @@ const BULK_STALL_TIMEOUT: Duration = Duration::from_secs(120);
 const CHUNK_BYTES: usize = 256 << 10;
 /// Progress is invisible while an upload drains from the socket's buffer, so the timeout includes
 /// the time for this many bytes at the lowest rate. TCP detects a dead peer earlier.
-const BUFFERED_BYTES_MAX: usize = 4 << 20;
-const DRAINED_BYTES_PER_SECOND_MIN: usize = 16 << 10;
+const MAX_BUFFERED_BYTES: usize = 4 << 20;
+const MIN_DRAINED_BYTES_PER_SECOND: usize = 16 << 10;
 /// How much of a response is searched for its root element or error code.
 const INSPECTED_BYTES: usize = 1024;
 /// The query parameters of bulk requests, with the root element of the response. The library would
@@ -56,7 +56,7 @@ impl HttpService for Transport {
 impl Transport {
     async fn send(&self, request: HttpRequest, limit: Duration) -> Result<reqwest::Response, HttpError> {
         let (head, body) = request.into_parts();
-        let draining = body.content_length().min(BUFFERED_BYTES_MAX) / DRAINED_BYTES_PER_SECOND_MIN;
+        let draining = body.content_length().min(MAX_BUFFERED_BYTES) / MIN_DRAINED_BYTES_PER_SECOND;
         let limit = limit + Duration::from_secs(draining as u64);
         let progress = watch::Sender::new(());
         let (reporter, mut observer) = (progress.clone(), progress.subscribe());

@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_refused() {
+    fn what_is_wrong_is_rejected() {
         for line in
             ["", "nonsense", "server --override x", "server --override =x", "cluster --nodes 0", "demo --tamper x"]
         {

@@ -18,7 +18,7 @@ use crate::units::span;
 
 const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 /// How long the brokers may take to open the replicas.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Args)]
 #[command(after_help = "kafka-topics creates, describes and deletes topics.")]
@@ -77,11 +77,11 @@ async fn deleted_topics(client: &Client) -> Result<Vec<DeletedTopic>, Failure> {
     let resource_type = TopicSource::DELETED_TOPICS_RESOURCE_TYPE;
     let resources = vec![DescribeConfigsResource { resource_type, ..Default::default() }];
     let request = DescribeConfigsRequest { resources, ..Default::default() };
-    let answer = client.any_connection().await?.request(&request, DESCRIBE_CONFIGS_VERSION).await?;
-    let result = answer.results.first().filter(|result| result.error_code == 0);
+    let response = client.any_connection().await?.request(&request, DESCRIBE_CONFIGS_VERSION).await?;
+    let result = response.results.first().filter(|result| result.error_code == 0);
     let topics: Option<Vec<_>> = result.and_then(|result| result.configs.iter().map(parse).collect());
     let unsupported = "the broker keeps no deleted topics: it is Apache Kafka, or another release of Raftsman";
-    let mut topics = topics.ok_or_else(|| Failure::Said(unsupported.to_owned()))?;
+    let mut topics = topics.ok_or_else(|| Failure::Message(unsupported.to_owned()))?;
     topics.sort_by_key(|topic| std::cmp::Reverse(topic.deleted_ms));
     Ok(topics)
 }
@@ -125,7 +125,7 @@ fn choose<'a>(deleted: &'a [DeletedTopic], name: &str, id: Option<&str>) -> Resu
     let is_meant = |topic: &&DeletedTopic| topic.name == name && id.is_none_or(|id| topic.id.to_string() == id);
     match deleted.iter().filter(is_meant).collect::<Vec<_>>()[..] {
         [only] => Ok(only),
-        [] => Err(Failure::Said(format!(
+        [] => Err(Failure::Message(format!(
             "no deleted topic {name}{} can be recovered; `raftsman topics deleted` lists those that can. They are \
              kept for deleted.topic.retention.ms, once raftsman.metadata.version is 2. If there is a backup, use \
              raftsman restore",
@@ -133,7 +133,7 @@ fn choose<'a>(deleted: &'a [DeletedTopic], name: &str, id: Option<&str>) -> Resu
         ))),
         ref several => {
             let lines = table(several.iter().copied()).lines().join("\n");
-            Err(Failure::Said(format!(
+            Err(Failure::Message(format!(
                 "several deleted topics had the name {name}: choose one with --topic-id\n{lines}"
             )))
         }
@@ -145,8 +145,8 @@ async fn undelete(client: &Client, topic: &DeletedTopic, name: &str) -> Result<(
     client.create_topic(&NewTopic { name: name.to_owned(), configs, ..NewTopic::default() }, false).await?;
     // A broker may have given up its files a moment ago. It then never serves an empty partition.
     let partitions = (0..topic.partitions).map(|partition| TopicPartition { topic: name.into(), partition });
-    if let Some(unserved) = describe_unserved(&client.unserved_partitions(partitions, PATIENCE).await) {
-        return Err(Failure::Said(format!(
+    if let Some(unserved) = describe_unserved(&client.unserved_partitions(partitions, WAIT_TIMEOUT).await) {
+        return Err(Failure::Message(format!(
             "topic {name} exists again, but no broker serves {unserved}. Those that stay without a leader have lost their \
              records: kafka-topics --describe --unavailable-partitions shows them"
         )));

@@ -188,7 +188,7 @@ pub fn of_class(arguments: &[OsString]) -> Result<Vec<OsString>, Failure> {
 
 /// Prints what is wrong with a command line, or the help that was asked for. Kafka's tools end with
 /// 1 where others end with 2.
-pub fn refuse(error: &clap::Error, words: &[OsString]) -> ExitCode {
+pub fn reject(error: &clap::Error, words: &[OsString]) -> ExitCode {
     let name = words.get(1).map(|word| tool_name(word)).unwrap_or_default();
     if let "zookeeper-server-start" | "zookeeper-server-stop" = name.as_str() {
         // Scripts that start ZooKeeper first go on with Kafka.

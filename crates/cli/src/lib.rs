@@ -46,7 +46,7 @@ pub fn main() -> ExitCode {
 fn start(words: &[OsString]) -> ExitCode {
     let arguments = match Arguments::try_parse_from(words) {
         Ok(arguments) => arguments,
-        Err(error) => return invocation::refuse(&error, words),
+        Err(error) => return invocation::reject(&error, words),
     };
     match run(arguments) {
         Ok(code) => code,

@@ -37,7 +37,7 @@ pub struct ReformArguments {
 
 pub fn run(QuorumCommand::Reform(arguments): &QuorumCommand) -> Result<ExitCode, Failure> {
     let (config, _) = ServerConfig::load(arguments.properties.as_deref(), &arguments.overrides, process_environment())?;
-    let plan = reform_quorum(&config, arguments.dry_run).map_err(Failure::Said)?;
+    let plan = reform_quorum(&config, arguments.dry_run).map_err(Failure::Message)?;
     say!("{}\n", report(config.node_id, &plan).join("\n"));
     let node_id = config.node_id;
     match (arguments.dry_run, plan.removed.is_empty()) {

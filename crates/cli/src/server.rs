@@ -50,7 +50,7 @@ fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
     // Operators send SIGQUIT to Kafka for a thread dump, and expect the node to keep running.
     let quit = block_on(&runtime, async { signal(SignalKind::quit()) });
     let quit = quit.map_err(Failure::system("cannot handle signals"))?;
-    let node = Server::start(config, None).map_err(|error| Failure::Said(error.to_string()))?;
+    let node = Server::start(config, None).map_err(|error| Failure::Message(error.to_string()))?;
     let end = block_on(&runtime, wait_for_end(&node, quit))?;
     match end {
         End::Signal(name) => {
@@ -60,7 +60,7 @@ fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
         }
         End::Failure(failure) => {
             node.shutdown(false);
-            Err(Failure::Said(failure))
+            Err(Failure::Message(failure))
         }
     }
 }

@@ -69,7 +69,8 @@ pub fn stop(arguments: &ServerStopArguments) -> Result<ExitCode, Failure> {
     for (id, words) in command_lines().map_err(Failure::system("cannot list processes"))? {
         let is_wanted = settings(&words, || process_context(id)).is_some_and(|found| is_selected(&found, arguments));
         let Some(pid) = Pid::from_raw(id).filter(|_| is_wanted) else { continue };
-        kill_process(pid, Signal::TERM).map_err(|error| Failure::Said(format!("cannot stop process {id}: {error}")))?;
+        kill_process(pid, Signal::TERM)
+            .map_err(|error| Failure::Message(format!("cannot stop process {id}: {error}")))?;
         // Without flags all nodes on this machine are stopped, which may be more than the user
         // expects.
         say!("Stopping process {id}");
@@ -158,12 +159,12 @@ mod tests {
 
     #[test]
     fn nodes_are_known_by_their_command_lines() {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("a.properties"), "node.id=7\nprocess.roles=broker\n").unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("a.properties"), "node.id=7\nprocess.roles=broker\n").unwrap();
         let read = |line: &str| {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
             let found =
-                settings(&words, || Some(ProcessContext { variables: Vec::new(), directory: folder.path().into() }))?;
+                settings(&words, || Some(ProcessContext { variables: Vec::new(), directory: dir.path().into() }))?;
             Some(found.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" "))
         };
         assert_eq!(read("/opt/raftsman server"), Some(String::new()));

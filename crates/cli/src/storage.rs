@@ -223,7 +223,7 @@ fn info(path: &Path) -> Result<ExitCode, Failure> {
 fn metadata(directory: &Path) -> Result<String, Failure> {
     let path = directory.join("meta.properties");
     let text = read_text(&path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
-    let read = properties::parse(&text).map_err(|error| Failure::Said(format!("{}: {error}", path.display())))?;
+    let read = properties::parse(&text).map_err(|error| Failure::Message(format!("{}: {error}", path.display())))?;
     let values: BTreeMap<String, String> = read.into_iter().map(|property| (property.key, property.value)).collect();
     Ok(values.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(", "))
 }

@@ -46,7 +46,7 @@ pub fn run(arguments: &TakeoverArguments, log_level: Option<&str>) -> Result<Exi
     let (config, _) = loaded?;
     raftsman_tools::signals::install()?;
     let release =
-        takeover::give_back(&config, arguments.newer_kafka).map_err(|error| Failure::Said(error.to_string()))?;
+        takeover::give_back(&config, arguments.newer_kafka).map_err(|error| Failure::Message(error.to_string()))?;
     let kafka = release.map_or_else(|| "Kafka".to_owned(), |release| format!("Kafka {release} or later"));
     say!("Node {} is Kafka's. When this has ended on all nodes, start {kafka} with the same settings.", config.node_id);
     Ok(ExitCode::SUCCESS)

@@ -18,7 +18,7 @@ const METADATA_VERSION: i16 = 12;
 /// If a server takes longer to send metadata, another one is asked.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a topic or partition that a broker does not know is asked for again. It may have been created just now.
-pub(crate) const UNKNOWN_PARTITION_PATIENCE: Duration = Duration::from_secs(3);
+pub(crate) const UNKNOWN_PARTITION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Purpose of a connection. Answers come in order, so slow requests have connections of their own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -79,7 +79,7 @@ impl Client {
             match asked {
                 Ok(_) => Ok(client),
                 Err(error) => {
-                    Err(crate::missing_login::explain(error, &client.inner.bootstrap, client.options()).await)
+                    Err(crate::missing_credentials::explain(error, &client.inner.bootstrap, client.options()).await)
                 }
             }
         })
@@ -235,12 +235,12 @@ impl Client {
         let mut names: Vec<&str> = known.topics.keys().map(|name| &**name).chain(topics.iter().copied()).collect();
         names.sort_unstable();
         names.dedup();
-        let answer = self.metadata_of(Some(&names)).await?;
-        Ok(self.take_in(&answer))
+        let response = self.metadata_of(Some(&names)).await?;
+        Ok(self.take_in(&response))
     }
 
-    fn take_in(&self, answer: &MetadataResponse) -> Arc<Metadata> {
-        self.inner.metadata.send_modify(|metadata| *metadata = Arc::new(metadata.merge(answer)));
+    fn take_in(&self, response: &MetadataResponse) -> Arc<Metadata> {
+        self.inner.metadata.send_modify(|metadata| *metadata = Arc::new(metadata.merge(response)));
         self.metadata()
     }
 
@@ -284,7 +284,7 @@ impl Client {
         Box::pin(async move {
             let mut retry = Retry::new(&self.inner.options, self.inner.options.api_timeout);
             let known = self.metadata().version;
-            let known_by = Instant::now() + UNKNOWN_PARTITION_PATIENCE;
+            let known_by = Instant::now() + UNKNOWN_PARTITION_TIMEOUT;
             loop {
                 let metadata = self.metadata();
                 let why = match metadata.topics.get(topic) {

@@ -14,7 +14,7 @@ use crate::throttle::Throttle;
 use crate::{ClientError, ClientOptions};
 
 /// Limit for an answer. Kafka's default limit for requests is 100 MiB.
-const LONGEST_ANSWER: usize = 256 << 20;
+const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
 /// A connection to a server. Requests are sent in the order of the calls, and answered in that
 /// order. The future of a call may be dropped at any time.
@@ -49,9 +49,9 @@ impl Connection {
                 _ => broken(error.to_string()),
             })?;
         let client_id = Some(Str::copy_from(&options.client_id));
-        let exchange = match options.security.login() {
-            Some(login) => login.start_exchange(stream, client_id, LONGEST_ANSWER),
-            None => PipelinedExchange::start(stream, client_id, LONGEST_ANSWER),
+        let exchange = match options.security.auth() {
+            Some(auth) => auth.start_exchange(stream, client_id, MAX_RESPONSE_BYTES),
+            None => PipelinedExchange::start(stream, client_id, MAX_RESPONSE_BYTES),
         };
         let mut connection = Connection {
             address,
@@ -66,13 +66,14 @@ impl Connection {
     }
 
     async fn ask_versions(&self, timeout: Duration) -> Result<ServedVersions, ClientError> {
-        let answer = self.exchange.ask(&ApiVersionsRequest::default(), ServedVersions::REQUEST_VERSION, timeout).await;
-        let answer = answer.map_err(|error| self.error(error))?;
-        self.throttle.note(answer.throttle_time_ms);
-        if answer.error_code != 0 {
-            return Err(ClientError::server(answer.error_code, None, || format!("ApiVersions to {}", self.address)));
+        let response =
+            self.exchange.ask(&ApiVersionsRequest::default(), ServedVersions::REQUEST_VERSION, timeout).await;
+        let response = response.map_err(|error| self.error(error))?;
+        self.throttle.note(response.throttle_time_ms);
+        if response.error_code != 0 {
+            return Err(ClientError::server(response.error_code, None, || format!("ApiVersions to {}", self.address)));
         }
-        Ok(ServedVersions::new(&answer))
+        Ok(ServedVersions::new(&response))
     }
 
     /// The server's address, `host:port`.
@@ -156,9 +157,12 @@ impl Connection {
     ///
     /// # Errors
     /// The connection is broken.
-    pub async fn send_unanswered<R: Request>(&self, request: &R, highest: i16) -> Result<(), ClientError> {
+    pub async fn send_without_response<R: Request>(&self, request: &R, highest: i16) -> Result<(), ClientError> {
         self.throttle.wait().await;
-        self.exchange.send_unanswered(request, self.version_of::<R>(highest)?).await.map_err(|error| self.error(error))
+        self.exchange
+            .send_without_response(request, self.version_of::<R>(highest)?)
+            .await
+            .map_err(|error| self.error(error))
     }
 
     fn error(&self, error: ExchangeError) -> ClientError {

@@ -86,8 +86,8 @@ impl Metadata {
 
     /// Merges an answer. A broker that lags may name an older leader than the known one, so the
     /// higher epoch wins.
-    pub(crate) fn merge(&self, answer: &MetadataResponse) -> Metadata {
-        let brokers: BTreeMap<i32, BrokerAddress> = answer
+    pub(crate) fn merge(&self, response: &MetadataResponse) -> Metadata {
+        let brokers: BTreeMap<i32, BrokerAddress> = response
             .brokers
             .iter()
             .filter_map(|b| {
@@ -97,7 +97,7 @@ impl Metadata {
             })
             .collect();
         let mut topics = self.topics.clone();
-        for topic in &answer.topics {
+        for topic in &response.topics {
             let Some(name) = topic.name.as_ref() else { continue };
             let name: Arc<str> = Arc::from(name.as_str());
             let merged = merge_topic(topics.get(&name), topic);
@@ -105,8 +105,8 @@ impl Metadata {
         }
         Metadata {
             version: self.version + 1,
-            cluster_id: answer.cluster_id.as_ref().map(ToString::to_string).or_else(|| self.cluster_id.clone()),
-            controller_id: (answer.controller_id >= 0).then_some(answer.controller_id),
+            cluster_id: response.cluster_id.as_ref().map(ToString::to_string).or_else(|| self.cluster_id.clone()),
+            controller_id: (response.controller_id >= 0).then_some(response.controller_id),
             // A broker that has just started may know no brokers yet; the old addresses are kept
             // then.
             brokers: if brokers.is_empty() { self.brokers.clone() } else { brokers },
@@ -140,19 +140,19 @@ impl Metadata {
     }
 }
 
-fn merge_topic(known: Option<&TopicMetadata>, answer: &MetadataResponseTopic) -> TopicMetadata {
-    let error = ErrorCode::from_code(answer.error_code);
+fn merge_topic(known: Option<&TopicMetadata>, response: &MetadataResponseTopic) -> TopicMetadata {
+    let error = ErrorCode::from_code(response.error_code);
     // A broker without metadata returns this error for every topic, so the known partitions are
     // kept.
     if let Some(known) = known
         && error == ErrorCode::LeaderNotAvailable
-        && answer.partitions.is_empty()
+        && response.partitions.is_empty()
     {
         return TopicMetadata { error, ..known.clone() };
     }
-    let id = TopicId(answer.topic_id);
+    let id = TopicId(response.topic_id);
     let same = known.filter(|topic| topic.id == id);
-    let mut partitions: Vec<PartitionMetadata> = answer
+    let mut partitions: Vec<PartitionMetadata> = response
         .partitions
         .iter()
         .map(|p| {
@@ -164,18 +164,18 @@ fn merge_topic(known: Option<&TopicMetadata>, answer: &MetadataResponseTopic) ->
         })
         .collect();
     partitions.sort_by_key(|p| p.index);
-    TopicMetadata { error, id, is_internal: answer.is_internal, partitions }
+    TopicMetadata { error, id, is_internal: response.is_internal, partitions }
 }
 
-fn partition_of(answer: &MetadataResponsePartition) -> PartitionMetadata {
+fn partition_of(response: &MetadataResponsePartition) -> PartitionMetadata {
     PartitionMetadata {
-        index: answer.partition_index,
-        error: ErrorCode::from_code(answer.error_code),
-        leader: (answer.leader_id >= 0).then_some(answer.leader_id),
-        leader_epoch: answer.leader_epoch,
-        replicas: answer.replica_nodes.clone(),
-        isr: answer.isr_nodes.clone(),
-        offline: answer.offline_replicas.clone(),
+        index: response.partition_index,
+        error: ErrorCode::from_code(response.error_code),
+        leader: (response.leader_id >= 0).then_some(response.leader_id),
+        leader_epoch: response.leader_epoch,
+        replicas: response.replica_nodes.clone(),
+        isr: response.isr_nodes.clone(),
+        offline: response.offline_replicas.clone(),
     }
 }
 
@@ -186,7 +186,7 @@ mod tests {
 
     use super::*;
 
-    fn answer(leader: i32, epoch: i32) -> MetadataResponse {
+    fn respond(leader: i32, epoch: i32) -> MetadataResponse {
         MetadataResponse {
             brokers: (1..=2)
                 .map(|id| MetadataResponseBroker { node_id: id, host: Str::from("h"), port: 9092, rack: None })
@@ -206,16 +206,16 @@ mod tests {
 
     #[test]
     fn an_older_leader_epoch_is_not_believed() {
-        let metadata = Metadata::default().merge(&answer(2, 5));
-        assert_eq!(metadata.merge(&answer(1, 4)).leader("t", 0), Some(2));
-        assert_eq!(metadata.merge(&answer(1, 6)).leader("t", 0), Some(1));
-        assert_eq!(metadata.merge(&answer(-1, 6)).leader("t", 0), None);
+        let metadata = Metadata::default().merge(&respond(2, 5));
+        assert_eq!(metadata.merge(&respond(1, 4)).leader("t", 0), Some(2));
+        assert_eq!(metadata.merge(&respond(1, 6)).leader("t", 0), Some(1));
+        assert_eq!(metadata.merge(&respond(-1, 6)).leader("t", 0), None);
     }
 
     #[test]
     fn a_broker_that_knows_nothing_yet_makes_nobody_forget_partitions() {
-        let metadata = Metadata::default().merge(&answer(2, 5));
-        let mut waiting = answer(2, 5);
+        let metadata = Metadata::default().merge(&respond(2, 5));
+        let mut waiting = respond(2, 5);
         waiting.topics[0].partitions.clear();
         waiting.topics[0].error_code = ErrorCode::LeaderNotAvailable.code();
         assert_eq!(metadata.merge(&waiting).leader("t", 0), Some(2));
@@ -225,7 +225,7 @@ mod tests {
 
     #[test]
     fn hints_name_newer_leaders_only() {
-        let mut metadata = Arc::new(Metadata::default().merge(&answer(2, 5)));
+        let mut metadata = Arc::new(Metadata::default().merge(&respond(2, 5)));
         let (version, place) = (metadata.version, Arc::as_ptr(&metadata));
         assert!(!metadata.learn_leader("t", 0, (1, 5), None));
         assert!(!metadata.learn_leader("t", 0, (9, 6), None), "nobody knows where broker 9 is");
@@ -236,7 +236,7 @@ mod tests {
 
     #[test]
     fn an_empty_list_of_brokers_does_not_forget_the_known_ones() {
-        let metadata = Metadata::default().merge(&answer(2, 5));
+        let metadata = Metadata::default().merge(&respond(2, 5));
         assert_eq!(metadata.merge(&MetadataResponse::default()).brokers.len(), 2);
     }
 }

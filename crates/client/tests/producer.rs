@@ -31,7 +31,7 @@ fn in_order(values: std::ops::Range<u32>) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn answers_lost_after_the_append_make_no_duplicates() {
+async fn responses_lost_after_the_append_make_no_duplicates() {
     let broker = FakeBroker::start(vec![
         Reaction::Append,
         Reaction::AppendAndHangUp,
@@ -51,13 +51,13 @@ async fn answers_lost_after_the_append_make_no_duplicates() {
 
 #[tokio::test]
 async fn retriable_errors_are_tried_again_with_the_same_sequence() {
-    let refuse = |code: ErrorCode| Reaction::Refuse(code);
+    let reject = |code: ErrorCode| Reaction::Reject(code);
     let broker = FakeBroker::start(vec![
-        refuse(ErrorCode::NotLeaderOrFollower),
-        refuse(ErrorCode::NotEnoughReplicas),
+        reject(ErrorCode::NotLeaderOrFollower),
+        reject(ErrorCode::NotEnoughReplicas),
         Reaction::Append,
-        Reaction::AppendAndRefuse(ErrorCode::NotEnoughReplicasAfterAppend),
-        refuse(ErrorCode::KafkaStorageError),
+        Reaction::AppendAndReject(ErrorCode::NotEnoughReplicasAfterAppend),
+        reject(ErrorCode::KafkaStorageError),
     ])
     .await;
     let producer = producer(&broker).await;
@@ -70,7 +70,7 @@ async fn retriable_errors_are_tried_again_with_the_same_sequence() {
 
 #[tokio::test]
 async fn what_cannot_be_mended_fails_its_batch_alone() {
-    let broker = FakeBroker::start(vec![Reaction::Append, Reaction::Refuse(ErrorCode::InvalidRecord)]).await;
+    let broker = FakeBroker::start(vec![Reaction::Append, Reaction::Reject(ErrorCode::InvalidRecord)]).await;
     let producer = producer(&broker).await;
     let (mut acked, mut failed) = (Vec::new(), 0);
     for (i, delivery) in send(&producer, 0..100).await.into_iter().enumerate() {
@@ -90,7 +90,7 @@ async fn what_cannot_be_mended_fails_its_batch_alone() {
 
 #[tokio::test]
 async fn a_forgotten_producer_begins_anew() {
-    let broker = FakeBroker::start(vec![Reaction::Append, Reaction::Refuse(ErrorCode::UnknownProducerId)]).await;
+    let broker = FakeBroker::start(vec![Reaction::Append, Reaction::Reject(ErrorCode::UnknownProducerId)]).await;
     let producer = producer(&broker).await;
     for delivery in send(&producer, 0..50).await {
         delivery.await.unwrap();
@@ -119,7 +119,7 @@ async fn the_next_server_is_asked_while_the_first_one_is_starting() {
 
 #[tokio::test]
 async fn a_record_is_given_up_at_the_end_of_its_time() {
-    let broker = FakeBroker::start(vec![Reaction::Refuse(ErrorCode::NotEnoughReplicas); 1_000]).await;
+    let broker = FakeBroker::start(vec![Reaction::Reject(ErrorCode::NotEnoughReplicas); 1_000]).await;
     let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
     // Long enough for a first refusal on a busy machine.
     let options = ProducerOptions { delivery_timeout: Duration::from_secs(1), ..ProducerOptions::default() };
@@ -131,7 +131,7 @@ async fn a_record_is_given_up_at_the_end_of_its_time() {
 
 #[tokio::test]
 async fn limits_of_retries_and_size_fail_only_their_records() {
-    let broker = FakeBroker::start(vec![Reaction::Refuse(ErrorCode::NotEnoughReplicas); 2]).await;
+    let broker = FakeBroker::start(vec![Reaction::Reject(ErrorCode::NotEnoughReplicas); 2]).await;
     let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
     // A record with one digit fits, one with two does not.
     let producer = Producer::new(client, ProducerOptions { retries: 1, max_request_bytes: 17, ..Default::default() });
@@ -144,11 +144,11 @@ async fn limits_of_retries_and_size_fail_only_their_records() {
 }
 
 #[tokio::test]
-async fn a_leader_counts_as_not_serving_only_while_it_refuses() {
-    for (refusals, patience, unserved) in [(1, 60, 0), (100, 1, 1)] {
-        let broker = FakeBroker::start(vec![Reaction::Refuse(ErrorCode::NotLeaderOrFollower); refusals]).await;
+async fn a_leader_counts_as_not_serving_only_while_it_rejects() {
+    for (rejections, max_wait, unserved) in [(1, 60, 0), (100, 1, 1)] {
+        let broker = FakeBroker::start(vec![Reaction::Reject(ErrorCode::NotLeaderOrFollower); rejections]).await;
         let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
         let partitions = [TopicPartition { topic: "t".into(), partition: 0 }];
-        assert_eq!(client.unserved_partitions(partitions, Duration::from_secs(patience)).await.len(), unserved);
+        assert_eq!(client.unserved_partitions(partitions, Duration::from_secs(max_wait)).await.len(), unserved);
     }
 }

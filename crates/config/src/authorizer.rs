@@ -21,12 +21,12 @@ pub(super) fn derive(
     settings: &Settings,
     warnings: &mut Vec<Warning>,
 ) -> Result<Option<AuthorizerSettings>, ConfigError> {
-    refuse_per_listener(settings)?;
+    reject_per_listener(settings)?;
     let Some(class) = settings.text(node::AUTHORIZER_CLASS_NAME).filter(|class| !class.is_empty()) else {
-        return refuse_without_class(settings).map(|()| None);
+        return reject_without_class(settings).map(|()| None);
     };
     if ![STANDARD, OLDER].contains(&class) {
-        return Err(settings.refuse(node::AUTHORIZER_CLASS_NAME, format!("{STANDARD}; other Java classes are not run")));
+        return Err(settings.reject(node::AUTHORIZER_CLASS_NAME, format!("{STANDARD}; other Java classes are not run")));
     }
     let authorizer = AuthorizerSettings {
         super_users: super_users(settings, warnings)?,
@@ -91,14 +91,14 @@ fn super_users(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<BTree
             Some(_) => warnings.push(Warning::Assumed(format!(
                 "{key}: no client has the principal {principal}; write User:NAME, with ; between principals"
             ))),
-            None => return Err(settings.refuse(key, "principals with ; between them, as in User:admin;User:CN=node")),
+            None => return Err(settings.reject(key, "principals with ; between them, as in User:admin;User:CN=node")),
         }
     }
     Ok(users)
 }
 
 /// Without an authorizer these settings would be ignored, and the cluster would be open unnoticed.
-fn refuse_without_class(settings: &Settings) -> Result<(), ConfigError> {
+fn reject_without_class(settings: &Settings) -> Result<(), ConfigError> {
     let if_no_acl = node::ALLOW_EVERYONE_IF_NO_ACL_FOUND;
     let promises = [
         (node::SUPER_USERS.name(), settings.is_given(node::SUPER_USERS)),
@@ -112,7 +112,7 @@ fn refuse_without_class(settings: &Settings) -> Result<(), ConfigError> {
     Err(ConfigError::Missing { key: node::AUTHORIZER_CLASS_NAME.name(), why })
 }
 
-fn refuse_per_listener(settings: &Settings) -> Result<(), ConfigError> {
+fn reject_per_listener(settings: &Settings) -> Result<(), ConfigError> {
     let keys =
         [node::AUTHORIZER_CLASS_NAME.name(), node::SUPER_USERS.name(), node::ALLOW_EVERYONE_IF_NO_ACL_FOUND.name()];
     let given = settings.given();

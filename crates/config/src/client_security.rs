@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_net::{ClientTls, Security, TlsSettings};
 
 use crate::input::JavaOptions;
-use crate::listeners::client_login;
+use crate::listeners::client_credentials;
 
 /// How a client encrypts and authenticates. `property` is only asked for keys that have an effect.
 /// Reads keystores, and so blocks. `label` names the client in the log.
@@ -26,5 +26,5 @@ pub fn client_security(label: &str, property: &dyn Fn(&str) -> Option<String>) -
         let settings = TlsSettings::read(|key| property(key).or_else(|| java.get(key).map(str::to_owned)));
         settings.and_then(|settings| ClientTls::new(label, settings)).map(Arc::new).map_err(|error| error.to_string())
     });
-    Ok(Security::new(tls.transpose()?, has_sasl.then(|| client_login(property)).transpose()?))
+    Ok(Security::new(tls.transpose()?, has_sasl.then(|| client_credentials(property)).transpose()?))
 }

@@ -17,7 +17,7 @@ pub struct ConsoleConfig {
     /// Whether `console.listener` was set. If not, a port in use is no mistake of the user.
     pub is_given: bool,
     pub may_write: bool,
-    pub needs_login: bool,
+    pub needs_authentication: bool,
     /// Names under which browsers may open the console, besides those of this machine.
     pub host_names: Vec<String>,
 }
@@ -38,19 +38,19 @@ impl ConsoleConfig {
         // Earlier releases had such clusters, and a console without a login for them.
         let has_plain_alone =
             authorizer.is_none() && listeners.broker.iter().all(|it| is_open_or_plain(settings, listeners, it));
-        let needs_login = settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(is_closed && !has_plain_alone);
-        if is_closed && !needs_login && !is_given {
+        let needs_authentication = settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(is_closed && !has_plain_alone);
+        if is_closed && !needs_authentication && !is_given {
             return Ok(None);
         }
         let enforces_acls = authorizer.is_some_and(|it| !it.only_logs);
-        let may_write = settings.get(node::CONSOLE_WRITE_ENABLE).unwrap_or(needs_login && enforces_acls);
-        if !is_loopback(&host) && needs_login && !is_https(settings, listeners, CONSOLE) {
+        let may_write = settings.get(node::CONSOLE_WRITE_ENABLE).unwrap_or(needs_authentication && enforces_acls);
+        if !is_loopback(&host) && needs_authentication && !is_https(settings, listeners, CONSOLE) {
             warnings.push(Warning::Assumed(format!(
                 "console.listener is reachable from other hosts without TLS, so passwords are sent in plaintext to \
                  {}: set listener.name.console.ssl.keystore.location, or put a proxy with TLS in front of it",
                 join_host_port(&host, port)
             )));
-        } else if !is_loopback(&host) && !needs_login {
+        } else if !is_loopback(&host) && !needs_authentication {
             let (what, more) = match may_write {
                 true => (
                     "read and write",
@@ -64,7 +64,7 @@ impl ConsoleConfig {
                 join_host_port(&host, port),
                 topics_of_anonymous(authorizer)
             )));
-        } else if is_closed && !needs_login {
+        } else if is_closed && !needs_authentication {
             warnings.push(Warning::Assumed(format!(
                 "console.listener does not require authentication, although the brokers do: everybody who reaches {} \
                  is User:ANONYMOUS",
@@ -72,7 +72,7 @@ impl ConsoleConfig {
             )));
         }
         let host_names = settings.list(node::CONSOLE_HOST_NAMES).into_iter().map(str::to_ascii_lowercase).collect();
-        Ok(Some(ConsoleConfig { host, port, is_given, may_write, needs_login, host_names }))
+        Ok(Some(ConsoleConfig { host, port, is_given, may_write, needs_authentication, host_names }))
     }
 }
 
@@ -86,7 +86,8 @@ fn topics_of_anonymous(authorizer: Option<&AuthorizerSettings>) -> &'static str 
 }
 
 fn is_open_or_plain(settings: &Settings, listeners: &ListenerMap, listener: &Endpoint) -> bool {
-    let mechanisms = node::SASL_ENABLED_MECHANISMS.of_login(&listener.name, "PLAIN", |key| settings.is_given(key));
+    let mechanisms =
+        node::SASL_ENABLED_MECHANISMS.of_authentication(&listener.name, "PLAIN", |key| settings.is_given(key));
     match listeners.protocols.of(&listener.name) {
         Some(SecurityProtocol::Plaintext) => true,
         Some(SecurityProtocol::SaslPlaintext) => {
@@ -164,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_cluster_has_a_login_unless_it_has_plain_alone() {
+    fn a_closed_cluster_has_an_authentication_unless_it_has_plain_alone() {
         let module = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"a\" password=\"p\" \
                       user_a=\"p\";";
         let sasl = [
@@ -172,24 +173,25 @@ mod tests {
             ("listener.name.sasl_plaintext.plain.sasl.jaas.config", module),
             ("sasl.enabled.mechanisms", "PLAIN"),
         ];
-        let needs_login = |more: &[(&str, &str)]| load(&[&sasl[..], more].concat()).unwrap().0.map(|it| it.needs_login);
-        assert_eq!(needs_login(&[]), None);
-        assert_eq!(needs_login(&[(KEY.name(), "127.0.0.1:7092")]), Some(false));
+        let needs_authentication =
+            |more: &[(&str, &str)]| load(&[&sasl[..], more].concat()).unwrap().0.map(|it| it.needs_authentication);
+        assert_eq!(needs_authentication(&[]), None);
+        assert_eq!(needs_authentication(&[(KEY.name(), "127.0.0.1:7092")]), Some(false));
         let scram = ("listener.name.sasl_plaintext.sasl.enabled.mechanisms", "SCRAM-SHA-512");
         for closing in [("console.login.enable", "true"), AUTHORIZER, scram] {
-            assert_eq!(needs_login(&[closing]), Some(true), "{closing:?}");
+            assert_eq!(needs_authentication(&[closing]), Some(true), "{closing:?}");
         }
-        assert_eq!(needs_login(&[scram, ("console.login.enable", "false")]), None);
+        assert_eq!(needs_authentication(&[scram, ("console.login.enable", "false")]), None);
     }
 
     #[test]
-    fn by_default_only_users_who_log_in_and_are_bound_by_acls_may_write() {
-        let (login, switch) = (("console.login.enable", "true"), "console.write.enable");
+    fn by_default_only_users_who_authenticate_and_are_bound_by_acls_may_write() {
+        let (auth, switch) = (("console.login.enable", "true"), "console.write.enable");
         for (settings, may_write) in [
-            (&[login, AUTHORIZER][..], true),
-            (&[login, AUTHORIZER, (switch, "false")], false),
-            (&[login, AUTHORIZER, ("authorizer.log.only", "true")], false),
-            (&[login], false),
+            (&[auth, AUTHORIZER][..], true),
+            (&[auth, AUTHORIZER, (switch, "false")], false),
+            (&[auth, AUTHORIZER, ("authorizer.log.only", "true")], false),
+            (&[auth], false),
             (&[AUTHORIZER], false),
             (&[(switch, "true")], true),
         ] {

@@ -21,7 +21,7 @@ pub(super) fn address_of(
     // People copy the address from their browser.
     let address = text.strip_prefix("http://").or(text.strip_prefix("https://")).unwrap_or(text).trim_end_matches('/');
     let allowed = format!("host:port, as in {example}, or none");
-    let address = parse_host_port(address).ok_or_else(|| settings.refuse(key, &allowed))?;
+    let address = parse_host_port(address).ok_or_else(|| settings.reject(key, &allowed))?;
     if listeners.broker.is_empty() {
         let ignored = format!("{key} is ignored: only nodes with the broker role have the {}", name.to_lowercase());
         warnings.extend(settings.is_given(key).then_some(Warning::Assumed(ignored)));

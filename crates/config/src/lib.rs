@@ -28,6 +28,6 @@ pub use listeners::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
 pub use listeners::{
     ControllerBinding, Endpoint, ListenerMap, VoterAddress, join_host_port, mark_restricted_binding, parse_host_port,
 };
-pub use listeners::{NodeTraffic, is_generated, login, sasl_differences, sasl_server, trial_login};
+pub use listeners::{NodeTraffic, auth, is_generated, sasl_differences, sasl_server, trial_credentials};
 pub use rest::{ProxyOptions, RestListener};
 pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig, host_name};

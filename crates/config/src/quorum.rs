@@ -27,7 +27,7 @@ impl Quorum {
         let voters: Vec<VoterAddress> = settings
             .list(key)
             .into_iter()
-            .map(|text| VoterAddress::parse(text).ok_or_else(|| settings.refuse(key, allowed)))
+            .map(|text| VoterAddress::parse(text).ok_or_else(|| settings.reject(key, allowed)))
             .collect::<Result<_, _>>()?;
         check_voters(settings, &voters, node_id, is_controller)?;
         let key = node::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS;
@@ -36,7 +36,7 @@ impl Quorum {
             .into_iter()
             .map(|text| {
                 let address = parse_host_port(text).filter(|(host, _)| !host.is_empty());
-                address.ok_or_else(|| settings.refuse(key, "a list of host:port"))
+                address.ok_or_else(|| settings.reject(key, "a list of host:port"))
             })
             .collect::<Result<_, _>>()?;
         let mut quorum = Quorum { voters, bootstrap_servers };
@@ -76,22 +76,22 @@ fn check_voters(
     let key = node::CONTROLLER_QUORUM_VOTERS;
     for (i, voter) in voters.iter().enumerate() {
         if voters[..i].iter().any(|earlier| earlier.node_id == voter.node_id) {
-            return Err(settings.refuse(key, format!("each id once; {} is listed twice", voter.node_id)));
+            return Err(settings.reject(key, format!("each id once; {} is listed twice", voter.node_id)));
         }
         if voters[..i].iter().any(|earlier| (&earlier.host, earlier.port) == (&voter.host, voter.port)) {
             return Err(
-                settings.refuse(key, format!("each address once; {}:{} is listed twice", voter.host, voter.port))
+                settings.reject(key, format!("each address once; {}:{} is listed twice", voter.host, voter.port))
             );
         }
     }
     let listed = voters.iter().any(|voter| voter.node_id == node_id);
     if is_controller && !voters.is_empty() && !listed {
         return Err(
-            settings.refuse(key, format!("node.id {node_id} in the list, because process.roles has controller"))
+            settings.reject(key, format!("node.id {node_id} in the list, because process.roles has controller"))
         );
     }
     if !is_controller && listed {
-        return Err(settings.refuse(key, format!("no node.id {node_id}, because process.roles has no controller")));
+        return Err(settings.reject(key, format!("no node.id {node_id}, because process.roles has no controller")));
     }
     Ok(())
 }

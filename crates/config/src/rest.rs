@@ -13,7 +13,7 @@ pub struct RestListener {
     /// Empty for all addresses of this machine.
     pub host: String,
     pub port: u16,
-    pub needs_login: bool,
+    pub needs_authentication: bool,
 }
 
 /// Settings of the REST proxy.
@@ -45,7 +45,7 @@ impl RestListener {
         let url = settings.text(node::HTTP_PROXY_ADVERTISED_URL).filter(|url| !url.is_empty());
         if url.is_some_and(|url| !url.starts_with("http://") && !url.starts_with("https://")) {
             return Err(
-                settings.refuse(node::HTTP_PROXY_ADVERTISED_URL, "a URL, as in https://kafka1.example.com:8082")
+                settings.reject(node::HTTP_PROXY_ADVERTISED_URL, "a URL, as in https://kafka1.example.com:8082")
             );
         }
         let options = ProxyOptions {
@@ -58,7 +58,7 @@ impl RestListener {
 
     fn derive(
         name: &str,
-        (key, login_key): (Setting<String>, Setting<bool>),
+        (key, authentication_key): (Setting<String>, Setting<bool>),
         example: &str,
         settings: &Settings,
         listeners: &ListenerMap,
@@ -70,21 +70,21 @@ impl RestListener {
         let address = address_of(settings, listeners, (key, name), example, warnings)?;
         let Some((host, port)) = address else { return Ok(None) };
         let is_closed = is_closed(settings, listeners)?;
-        let needs_login = settings.get(login_key).unwrap_or(is_closed);
+        let needs_authentication = settings.get(authentication_key).unwrap_or(is_closed);
         let address = join_host_port(&host, port);
-        if !is_loopback(&host) && needs_login && !is_https(settings, listeners, name) {
+        if !is_loopback(&host) && needs_authentication && !is_https(settings, listeners, name) {
             let store = node::SSL_KEYSTORE_LOCATION.of_listener(name);
             warnings.push(Warning::Assumed(format!(
                 "{key} is reachable from other hosts without TLS, so passwords are sent in plaintext to {address}: \
                  set {store}, or put a proxy with TLS in front of it"
             )));
-        } else if is_closed && !needs_login {
+        } else if is_closed && !needs_authentication {
             warnings.push(Warning::Assumed(format!(
                 "{key} does not require authentication, although the brokers do: everybody who reaches {address} is \
                  User:ANONYMOUS"
             )));
         }
-        Ok(Some(RestListener { host, port, needs_login }))
+        Ok(Some(RestListener { host, port, needs_authentication }))
     }
 }
 
@@ -107,14 +107,14 @@ mod tests {
         for off in [&[][..], &[(KEY, "none")], &[(KEY, "")]] {
             assert_eq!(load(off).unwrap(), (None, 0));
         }
-        let open = RestListener { host: "0.0.0.0".to_owned(), port: 8081, needs_login: false };
+        let open = RestListener { host: "0.0.0.0".to_owned(), port: 8081, needs_authentication: false };
         assert_eq!(load(&[(KEY, "http://0.0.0.0:8081/")]).unwrap(), (Some(open), 0));
         let error = load(&[(KEY, "https://0.0.0.0:8081")]).unwrap_err().to_string();
         assert!(error.contains("listener.name.registry.ssl.keystore.location"), "{error}");
     }
 
     #[test]
-    fn a_closed_cluster_has_a_login_and_a_warning_for_each_gap() {
+    fn a_closed_cluster_has_an_authentication_and_a_warning_for_each_gap() {
         let closed = [
             ("listeners", "SASL_PLAINTEXT://:9092,CONTROLLER://:9093"),
             ("sasl.enabled.mechanisms", "SCRAM-SHA-512"),
@@ -122,7 +122,7 @@ mod tests {
         ];
         let with = |more: &[(&str, &str)]| {
             let (registry, warnings) = load(&[&closed[..], more].concat()).unwrap();
-            (registry.unwrap().needs_login, warnings)
+            (registry.unwrap().needs_authentication, warnings)
         };
         assert_eq!(with(&[]), (true, 1));
         assert_eq!(with(&[("listener.name.registry.ssl.keystore.location", "node.pem")]), (true, 0));

@@ -160,10 +160,12 @@ impl ServerConfig {
         }
         // The HTTP listeners have warnings of their own.
         if listeners::is_closed(&self.settings, &self.listeners)? {
-            let console = self.console.iter().map(|it| (CONSOLE, &it.host, it.port, it.needs_login));
+            let console = self.console.iter().map(|it| (CONSOLE, &it.host, it.port, it.needs_authentication));
             let rest = [(REGISTRY, self.registry.as_ref()), (PROXY, self.proxy.as_ref().map(|(it, _)| it))];
-            let rest = rest.into_iter().filter_map(|(name, it)| it.map(|it| (name, &it.host, it.port, it.needs_login)));
-            let open = console.chain(rest).filter(|(.., needs_login)| !needs_login);
+            let rest = rest
+                .into_iter()
+                .filter_map(|(name, it)| it.map(|it| (name, &it.host, it.port, it.needs_authentication)));
+            let open = console.chain(rest).filter(|(.., needs_authentication)| !needs_authentication);
             found.extend(open.map(|(name, host, port, _)| Endpoint {
                 name: name.to_owned(),
                 host: host.clone(),
@@ -221,7 +223,7 @@ fn node_id(settings: &Settings) -> Result<i32, ConfigError> {
         (true, _) => settings.number(node::NODE_ID),
         (false, true) => match settings.number(node::BROKER_ID)? {
             id if id >= 0 => Ok(id),
-            _ => Err(settings.refuse(node::BROKER_ID, "an integer, 0 or more")),
+            _ => Err(settings.reject(node::BROKER_ID, "an integer, 0 or more")),
         },
         (false, false) if names_controllers => Err(ConfigError::Missing {
             key: node::NODE_ID.name(),
@@ -239,10 +241,10 @@ fn log_dirs(settings: &Settings) -> Result<Vec<PathBuf>, ConfigError> {
     let dirs = settings.list(key).into_iter().map(|path| local_path(settings, key, path));
     let dirs = dirs.collect::<Result<Vec<PathBuf>, ConfigError>>()?;
     if dirs.is_empty() {
-        return Err(settings.refuse(key, "at least one directory"));
+        return Err(settings.reject(key, "at least one directory"));
     }
     match (1..dirs.len()).find(|i| dirs[..*i].contains(&dirs[*i])) {
-        Some(i) => Err(settings.refuse(key, format!("each directory once; {} is listed twice", dirs[i].display()))),
+        Some(i) => Err(settings.reject(key, format!("each directory once; {} is listed twice", dirs[i].display()))),
         None => Ok(dirs),
     }
 }
@@ -259,7 +261,7 @@ fn local_path<T>(settings: &Settings, key: Setting<T>, path: &str) -> Result<Pat
     // In a properties file, a backslash and the next letter may have become a control character.
     if !cfg!(windows) && (has_drive || path.contains(char::is_control)) {
         let allowed = "a local directory, as in /var/lib/raftsman, and not a Windows path (WSL has C: at /mnt/c)";
-        return Err(settings.refuse(key, allowed));
+        return Err(settings.reject(key, allowed));
     }
     Ok(PathBuf::from(path))
 }
@@ -268,12 +270,12 @@ fn check_sessions(settings: &Settings) -> Result<(), ConfigError> {
     let heartbeat: i64 = settings.number(node::BROKER_HEARTBEAT_INTERVAL_MS)?;
     let session: i64 = settings.number(node::BROKER_SESSION_TIMEOUT_MS)?;
     if heartbeat < 1 {
-        return Err(settings.refuse(node::BROKER_HEARTBEAT_INTERVAL_MS, "an integer, 1 or more"));
+        return Err(settings.reject(node::BROKER_HEARTBEAT_INTERVAL_MS, "an integer, 1 or more"));
     }
     // Kafka's rule for these two keys. It keeps one lost heartbeat from ending the session.
     if session < heartbeat * 2 {
         let allowed = format!("twice broker.heartbeat.interval.ms ({heartbeat}) or more");
-        return Err(settings.refuse(node::BROKER_SESSION_TIMEOUT_MS, allowed));
+        return Err(settings.reject(node::BROKER_SESSION_TIMEOUT_MS, allowed));
     }
     Ok(())
 }
@@ -295,7 +297,7 @@ fn metrics_token(settings: &Settings) -> Result<Option<BearerToken>, ConfigError
 fn health_listener(settings: &Settings) -> Result<Option<(String, u16)>, ConfigError> {
     let key = node::HEALTH_LISTENER;
     let Some(text) = settings.text(key) else { return Ok(None) };
-    parse_host_port(text).map(Some).ok_or_else(|| settings.refuse(key, "host:port, as in 127.0.0.1:8080"))
+    parse_host_port(text).map(Some).ok_or_else(|| settings.reject(key, "host:port, as in 127.0.0.1:8080"))
 }
 
 /// The host that is advertised when none is configured: this machine's name, as in Kafka. It is

@@ -49,4 +49,4 @@ pub use config::{ControllerConfig, KafkaClients, ListenerLimits, RaftTimings, Se
 pub use controller::{Controller, ControllerHandle, StartError};
 pub use health::ControllerHealth;
 pub use metrics::{ClusterMeasures, ControllerMeasures, ControllerMetrics};
-pub use raft::{LastState, METADATA_FOLDERS, QuorumNode, RaftMeasures, RunningController, StoppedController};
+pub use raft::{LastState, METADATA_DIRECTORIES, QuorumNode, RaftMeasures, RunningController, StoppedController};

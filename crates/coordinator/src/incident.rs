@@ -205,7 +205,7 @@ impl Display for RebalanceCause {
             RebalanceCause::Joined(client) => write!(f, "{client} has joined"),
             RebalanceCause::Left(client) => write!(f, "{client} has left"),
             RebalanceCause::Changed(client, Some(reason)) => {
-                let reason: String = reason.chars().take(REASON_CHARS_MAX).collect();
+                let reason: String = reason.chars().take(MAX_REASON_CHARS).collect();
                 write!(f, "{client} has rejoined with the reason {reason:?}")
             }
             RebalanceCause::Changed(client, None) => write!(f, "{client} has rejoined or changed its subscription"),
@@ -216,4 +216,4 @@ impl Display for RebalanceCause {
 }
 
 /// Kafka's clients cut their reasons to this length, too.
-const REASON_CHARS_MAX: usize = 255;
+const MAX_REASON_CHARS: usize = 255;

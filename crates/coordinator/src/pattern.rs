@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_re2_refuses_keeps_its_earlier_meaning() {
+    fn what_re2_rejects_keeps_its_earlier_meaning() {
         // The pattern, a name that matches, and one that does not. RE2 decides the last one.
         let cases = [("t.*+", "t1", "at"), (r"t\u0041?", "tA", "tB"), ("(?x)t 1", "t1", "t"), ("[a&&b]", "a", "c")];
         for compile in [ClientPattern::of_topics, ClientPattern::of_ids] {

@@ -56,7 +56,7 @@ pub(crate) async fn health(State(node): State<NodeHandles>) -> (StatusCode, Stri
         // The reason may name a topic.
         status.failure = status.failure.map(|_| "the node's log says why".to_owned());
     }
-    answer(&status, &full)
+    respond(&status, &full)
 }
 
 pub(crate) async fn serving(State(node): State<NodeHandles>) -> (StatusCode, String) {
@@ -96,13 +96,13 @@ pub(crate) async fn metrics(
     State(node): State<NodeHandles>,
 ) -> Result<([(HeaderName, &'static str); 1], String), StatusCode> {
     let is_ready = node.status.borrow().is_ready;
-    let text = metrics::text(node.measured, is_ready, node.authorizer.refusals())
+    let text = metrics::text(node.measured, is_ready, node.authorizer.rejections())
         .await
         .ok_or(StatusCode::INTERNAL_SERVER_ERROR)?;
     Ok(([(CONTENT_TYPE, metrics::CONTENT_TYPE)], text))
 }
 
-fn answer(status: &Status, full_directories: &[PathBuf]) -> (StatusCode, String) {
+fn respond(status: &Status, full_directories: &[PathBuf]) -> (StatusCode, String) {
     let cluster_id = status.cluster_id.as_deref().unwrap_or("unknown");
     let (code, mut text) = match (&status.failure, status.is_ready) {
         (None, true) => (StatusCode::OK, format!("ready\ncluster.id={cluster_id}\n")),
@@ -152,8 +152,8 @@ mod tests {
     #[test]
     fn a_node_with_a_full_disk_reports_it_and_stays_ready() {
         let ready = Status { cluster_id: Some("c".into()), is_ready: true, failure: None };
-        assert_eq!(answer(&ready, &[]), (StatusCode::OK, "ready\ncluster.id=c\n".to_owned()));
-        let (code, text) = answer(&ready, &["/data/a".into(), "/data/b".into()]);
+        assert_eq!(respond(&ready, &[]), (StatusCode::OK, "ready\ncluster.id=c\n".to_owned()));
+        let (code, text) = respond(&ready, &["/data/a".into(), "/data/b".into()]);
         assert_eq!(code, StatusCode::OK);
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines[..2], ["ready", "cluster.id=c"]);
@@ -164,6 +164,6 @@ mod tests {
         }
         assert_eq!(lines.len(), 4);
         let failed = Status { failure: Some("why".to_owned()), ..ready };
-        assert_eq!(answer(&failed, &[]), (StatusCode::SERVICE_UNAVAILABLE, "failed\nwhy\n".to_owned()));
+        assert_eq!(respond(&failed, &[]), (StatusCode::SERVICE_UNAVAILABLE, "failed\nwhy\n".to_owned()));
     }
 }

@@ -78,8 +78,12 @@ impl HttpThread {
 
     /// # Errors
     /// The system refuses a thread or an event queue.
-    pub fn registry(socket: ListeningSocket, broker: &BrokerState, needs_login: bool) -> io::Result<HttpThread> {
-        let router = router::registry(RegistryEndpoint::new(broker, needs_login));
+    pub fn registry(
+        socket: ListeningSocket,
+        broker: &BrokerState,
+        needs_authentication: bool,
+    ) -> io::Result<HttpThread> {
+        let router = router::registry(RegistryEndpoint::new(broker, needs_authentication));
         HttpThread::start("registry", socket, router, API_LIMITS, async {}, async {})
     }
 
@@ -91,10 +95,10 @@ impl HttpThread {
         socket: ListeningSocket,
         broker: &BrokerState,
         bootstrap: String,
-        needs_login: bool,
+        needs_authentication: bool,
         options: ProxyOptions,
     ) -> io::Result<HttpThread> {
-        let proxy = Arc::new(Proxy::new(broker, bootstrap, needs_login, options));
+        let proxy = Arc::new(Proxy::new(broker, bootstrap, needs_authentication, options));
         let (router, running, stopping) = (router::proxy(proxy.clone()), proxy.clone(), proxy.clone());
         let (beside, at_stop) = (async move { running.expire_users().await }, async move { stopping.stop().await });
         let mut thread = HttpThread::start("proxy", socket, router, API_LIMITS, beside, at_stop)?;

@@ -6,9 +6,9 @@ use raftsman_broker::config::MemoryBudgets;
 use tokio::sync::Semaphore;
 
 /// Responses that clients have not read yet.
-pub(crate) static RESPONSES: Budget = Budget::new(MemoryBudgets::HTTP_RESPONSES_MAX);
+pub(crate) static RESPONSES: Budget = Budget::new(MemoryBudgets::MAX_HTTP_RESPONSES);
 /// The requests of all users of the REST proxy.
-pub(crate) static PROXY_REQUESTS: Budget = Budget::new(MemoryBudgets::PROXY_REQUESTS_MAX);
+pub(crate) static PROXY_REQUESTS: Budget = Budget::new(MemoryBudgets::MAX_PROXY_REQUESTS);
 
 pub(crate) struct Budget {
     /// A permit for each byte.

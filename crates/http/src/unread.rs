@@ -9,14 +9,14 @@ use crate::memory::RESPONSES;
 /// The number of connections limits what smaller answers hold.
 const SMALL_BYTES: usize = 64 << 10;
 
-pub(crate) const NO_ROOM: &str = "too many large responses are being sent: try again";
+pub(crate) const NO_SPACE: &str = "too many large responses are being sent: try again";
 
-struct LargeAnswer {
+struct LargeResponse {
     body: Bytes,
-    _room: SemaphorePermit<'static>,
+    _space: SemaphorePermit<'static>,
 }
 
-impl AsRef<[u8]> for LargeAnswer {
+impl AsRef<[u8]> for LargeResponse {
     fn as_ref(&self) -> &[u8] {
         &self.body
     }
@@ -29,7 +29,7 @@ pub(crate) fn admit(body: Bytes) -> Option<Bytes> {
     }
     // A response that exceeds the budget of a small node is sent alone.
     let bytes =
-        if body.len() <= MemoryBudgets::HTTP_RESPONSES_MAX { body.len().min(RESPONSES.limit()) } else { body.len() };
-    let _room = RESPONSES.permits.try_acquire_many(bytes.try_into().ok()?).ok()?;
-    Some(Bytes::from_owner(LargeAnswer { body, _room }))
+        if body.len() <= MemoryBudgets::MAX_HTTP_RESPONSES { body.len().min(RESPONSES.limit()) } else { body.len() };
+    let _space = RESPONSES.permits.try_acquire_many(bytes.try_into().ok()?).ok()?;
+    Some(Bytes::from_owner(LargeResponse { body, _space }))
 }

@@ -31,7 +31,7 @@ const SHORT_WAIT: Duration = Duration::from_millis(100);
 
 /// The source reads every partition of a request, so small responses are spaced by this much per partition.
 const LINGER_PER_PARTITION: Duration = Duration::from_micros(100);
-const LINGER_MIN: Duration = Duration::from_millis(10);
+const MIN_LINGER: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SourceBroker {
@@ -81,7 +81,7 @@ impl Fetcher {
             let (unchecked, _) = self.plan(true);
             self.round(unchecked, Duration::ZERO).await;
             let (began, (fetched, wait)) = (Instant::now(), self.plan(false));
-            let linger = (LINGER_PER_PARTITION * fetched.len() as u32).clamp(LINGER_MIN, IDLE_WAIT);
+            let linger = (LINGER_PER_PARTITION * fetched.len() as u32).clamp(MIN_LINGER, IDLE_WAIT);
             if fetched.is_empty() {
                 sleep(SHORT_WAIT).await;
             } else if self.round(fetched, wait).await < self.response_bytes() as usize / 16 {

@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_with_the_largest_epoch_at_or_below_the_one_asked() {
+    fn returns_the_largest_epoch_at_or_below_the_requested_one() {
         let cache = cache(&[(2, 10), (4, 20), (7, 35)]);
         let ask = |epoch| cache.end_offset_for(LeaderEpoch(epoch), 50).map(|(e, o)| (e.0, o));
         assert_eq!(ask(-1), None);

@@ -26,8 +26,8 @@ impl StorageError {
     /// retried once there is space. A *sync* that fails for lack of space is like any other failed
     /// sync: the content of the disk is unknown.
     pub fn is_out_of_space(&self) -> bool {
-        let no_room = matches!(self.source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
-        no_room && !self.operation.starts_with("sync")
+        let no_space = matches!(self.source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
+        no_space && !self.operation.starts_with("sync")
     }
 
     /// Whether a file could not be opened because the process or the system has too many open
@@ -38,7 +38,7 @@ impl StorageError {
     }
 
     /// Whether a file's content is invalid. Other files on the disk are not affected.
-    pub fn is_damage(&self) -> bool {
+    pub fn is_corruption(&self) -> bool {
         self.source.kind() == io::ErrorKind::InvalidData
     }
 
@@ -123,7 +123,7 @@ pub enum LogError {
          {reason}; the file was left as it is, restore this replica from another one",
         path.display()
     )]
-    DamagedBelowRecoveryPoint {
+    CorruptBelowRecoveryPoint {
         path: PathBuf,
         position: u64,
         /// The first offset that cannot be read.
@@ -180,7 +180,7 @@ impl LogError {
             LogError::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
             LogError::StaleLeaderEpoch { .. } => ErrorCode::FencedLeaderEpoch,
             LogError::Storage(_)
-            | LogError::DamagedBelowRecoveryPoint { .. }
+            | LogError::CorruptBelowRecoveryPoint { .. }
             | LogError::LegacyFormat { .. }
             | LogError::MalformedFile { .. } => ErrorCode::KafkaStorageError,
         }
@@ -256,7 +256,7 @@ pub enum ReadError {
     OutOfRange { offset: Offset, start: Offset, end: Offset },
     /// The stored bytes are not the batch that was written.
     #[error("{} holds no valid batch at position {position}: {source}", path.display())]
-    Damaged { path: PathBuf, position: u64, source: BatchError },
+    Corrupt { path: PathBuf, position: u64, source: BatchError },
     /// The read failed, or the log is offline.
     #[error(transparent)]
     Storage(#[from] StorageError),
@@ -266,7 +266,7 @@ impl ReadError {
     /// The base offset of the segment whose file is corrupt or missing, if that is the cause.
     pub fn corrupt_segment(&self) -> Option<Offset> {
         match self {
-            ReadError::Damaged { path, .. } => segment_base_offset(path),
+            ReadError::Corrupt { path, .. } => segment_base_offset(path),
             ReadError::Storage(error) if error.source.kind() == io::ErrorKind::NotFound => {
                 segment_base_offset(&error.path)
             }
@@ -282,7 +282,7 @@ impl ReadError {
     pub fn error_code(&self) -> ErrorCode {
         match self {
             ReadError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
-            ReadError::Damaged { .. } => ErrorCode::CorruptMessage,
+            ReadError::Corrupt { .. } => ErrorCode::CorruptMessage,
             ReadError::Storage(_) => ErrorCode::KafkaStorageError,
         }
     }

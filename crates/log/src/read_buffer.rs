@@ -8,7 +8,7 @@ use bytes::Bytes;
 /// The allocator serves smaller buffers from memory that it has.
 const RECYCLED_FROM_BYTES: usize = 64 << 10;
 /// The limit of all unused buffers together.
-const SPARE_BYTES_MAX: usize = 8 << 20;
+const MAX_SPARE_BYTES: usize = 8 << 20;
 
 pub(crate) static READ_BUFFERS: BufferPool = BufferPool::new();
 
@@ -44,14 +44,14 @@ impl BufferPool {
     fn give_back(&self, memory: Vec<u8>) {
         let Some(mut spare) = self.spare_for(memory.len()) else { return };
         spare.push(memory);
-        while spare.iter().map(Vec::len).sum::<usize>() > SPARE_BYTES_MAX {
+        while spare.iter().map(Vec::len).sum::<usize>() > MAX_SPARE_BYTES {
             spare.remove(0);
         }
     }
 
     /// `None` if buffers of this length are not kept.
     fn spare_for(&self, length: usize) -> Option<MutexGuard<'_, Vec<Vec<u8>>>> {
-        let is_kept = (RECYCLED_FROM_BYTES..=SPARE_BYTES_MAX).contains(&length);
+        let is_kept = (RECYCLED_FROM_BYTES..=MAX_SPARE_BYTES).contains(&length);
         is_kept.then(|| self.spare.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -105,8 +105,8 @@ mod tests {
     fn a_small_read_gets_no_large_buffer_and_few_are_kept() {
         static POOL: BufferPool = BufferPool::new();
         drop(Vec::from_iter((0..20).map(|_| read(&POOL, MIB, "a"))));
-        drop(read(&POOL, SPARE_BYTES_MAX + 1, "b"));
-        assert_eq!(POOL.spare.lock().unwrap().len(), SPARE_BYTES_MAX / MIB);
+        drop(read(&POOL, MAX_SPARE_BYTES + 1, "b"));
+        assert_eq!(POOL.spare.lock().unwrap().len(), MAX_SPARE_BYTES / MIB);
         assert_eq!(read(&POOL, MIB / 2, "c").1, 0);
     }
 }

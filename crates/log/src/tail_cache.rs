@@ -12,7 +12,7 @@ const NEWEST_TRIED: usize = 8;
 /// allocator's headers.
 const OVERHEAD_BYTES: usize = 112;
 /// Consecutive small appends share a slab of up to this size, which saves two allocations for each.
-const SLAB_BYTES_MAX: usize = 32 << 10;
+const MAX_SLAB_BYTES: usize = 32 << 10;
 /// A slab is at most this fraction of the cached bytes, so that a quiet log reserves no memory.
 const SLABS_PER_CACHE: usize = 8;
 /// A slab has space for at least this many appends, so that little is wasted at its end.
@@ -73,7 +73,7 @@ impl TailCache {
     /// The bytes of the next append in a buffer that the cache can keep. The cache counts only their
     /// length, so a small batch must not keep its whole request or frame in memory.
     pub(crate) fn buffer_for(&mut self, bytes: Bytes) -> BytesMut {
-        let (length, slab_bytes) = (bytes.len(), (self.bytes / SLABS_PER_CACHE).min(SLAB_BYTES_MAX));
+        let (length, slab_bytes) = (bytes.len(), (self.bytes / SLABS_PER_CACHE).min(MAX_SLAB_BYTES));
         if self.slab.capacity() < length && length * APPENDS_PER_SLAB <= slab_bytes {
             self.slab = BytesMut::with_capacity(slab_bytes);
         }
@@ -83,8 +83,8 @@ impl TailCache {
         }
         match bytes.try_into_mut() {
             Ok(mut own) => {
-                let has_room_for_twice = own.try_reclaim(length);
-                if has_room_for_twice { BytesMut::from(&own[..]) } else { own }
+                let has_space_for_twice = own.try_reclaim(length);
+                if has_space_for_twice { BytesMut::from(&own[..]) } else { own }
             }
             Err(shared) => BytesMut::from(&shared[..]),
         }

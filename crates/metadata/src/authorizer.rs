@@ -9,7 +9,7 @@ use raftsman_settings::topic;
 use raftsman_types::{Caller, Counter, Principal};
 
 use crate::MetadataImage;
-use crate::acl::{Acl, Asked, Operation, Refusal, RefusalCause, Resource, ResourceType, Verdict, WILDCARD};
+use crate::acl::{Acl, Asked, Denial, DenialCause, Operation, Resource, ResourceType, Verdict, WILDCARD};
 
 /// The default refuses everything that no ACL allows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -34,8 +34,8 @@ pub struct Authorizer(Option<Arc<Standard>>);
 
 struct Standard {
     settings: AuthorizerSettings,
-    refusals: Counter,
-    report: Box<dyn Fn(&Refusal<'_>) + Send + Sync>,
+    rejections: Counter,
+    report: Box<dyn Fn(&Denial<'_>) + Send + Sync>,
 }
 
 impl Authorizer {
@@ -48,11 +48,8 @@ impl Authorizer {
     }
 
     /// `report` gets each refusal, on the thread of the request.
-    pub fn reporting(
-        settings: AuthorizerSettings,
-        report: impl Fn(&Refusal<'_>) + Send + Sync + 'static,
-    ) -> Authorizer {
-        Authorizer(Some(Arc::new(Standard { settings, refusals: Counter::default(), report: Box::new(report) })))
+    pub fn reporting(settings: AuthorizerSettings, report: impl Fn(&Denial<'_>) + Send + Sync + 'static) -> Authorizer {
+        Authorizer(Some(Arc::new(Standard { settings, rejections: Counter::default(), report: Box::new(report) })))
     }
 
     pub fn settings(&self) -> Option<&AuthorizerSettings> {
@@ -68,8 +65,8 @@ impl Authorizer {
     }
 
     /// The number of reported refusals, including those that were only logged.
-    pub fn refusals(&self) -> u64 {
-        self.0.as_ref().map_or(0, |standard| standard.refusals.get())
+    pub fn rejections(&self) -> u64 {
+        self.0.as_ref().map_or(0, |standard| standard.rejections.get())
     }
 
     /// Whether the caller may do that. A refusal is reported.
@@ -82,7 +79,7 @@ impl Authorizer {
     ) -> bool {
         let Some((standard, asked)) = self.asked(caller, operation) else { return true };
         let Err(cause) = standard.judge(image, asked, resource) else { return true };
-        standard.refuse(caller, operation, resource.resource_type(), Some(resource.name()), cause)
+        standard.reject(caller, operation, resource.resource_type(), Some(resource.name()), cause)
     }
 
     /// Like [`Authorizer::is_authorized`], but reports nothing. For what the caller has not asked
@@ -121,10 +118,10 @@ impl Authorizer {
         // Only wildcards cover the empty name, so it stands for a resource without ACLs of its own.
         let cause = match standard.by_acls(image, asked, resource_type, "") {
             Ok(()) => return true,
-            Err(RefusalCause::NotAllowed) if image.acls.allow_any(asked, resource_type) => return true,
+            Err(DenialCause::NotAllowed) if image.acls.allow_any(asked, resource_type) => return true,
             Err(cause) => cause,
         };
-        standard.refuse(caller, operation, resource_type, None, cause)
+        standard.reject(caller, operation, resource_type, None, cause)
     }
 
     /// The bit field of what the caller may do to the resource (KIP-430).
@@ -188,7 +185,7 @@ impl Standard {
         image: &'a MetadataImage,
         asked: Asked<'_>,
         resource: Resource<'_>,
-    ) -> Result<(), RefusalCause<'a>> {
+    ) -> Result<(), DenialCause<'a>> {
         let judged = self.by_acls(image, asked, resource.resource_type(), resource.name());
         let is_own = || self.settings.own_users.contains(asked.user);
         let is_anonymous_node = || {
@@ -198,7 +195,7 @@ impl Standard {
         };
         match judged {
             Err(_) if is_own() && is_needed_by_nodes(image, asked.operation, resource) => Ok(()),
-            Err(RefusalCause::NotLoaded) if is_anonymous_node() => Ok(()),
+            Err(DenialCause::NotLoaded) if is_anonymous_node() => Ok(()),
             judged => judged,
         }
     }
@@ -209,36 +206,29 @@ impl Standard {
         asked: Asked<'_>,
         resource_type: ResourceType,
         name: &str,
-    ) -> Result<(), RefusalCause<'a>> {
+    ) -> Result<(), DenialCause<'a>> {
         if image.cluster_id.is_none() {
-            return Err(RefusalCause::NotLoaded);
+            return Err(DenialCause::NotLoaded);
         }
         match image.acls.judge(asked, resource_type, name) {
             Verdict::Allowed => Ok(()),
             Verdict::NoAcl if self.settings.allows_if_no_acl => Ok(()),
-            Verdict::NoAcl | Verdict::NotAllowed => Err(RefusalCause::NotAllowed),
-            Verdict::Denied(acl) => Err(RefusalCause::Denied(acl)),
+            Verdict::NoAcl | Verdict::NotAllowed => Err(DenialCause::NotAllowed),
+            Verdict::Denied(acl) => Err(DenialCause::Denied(acl)),
         }
     }
 
     /// Reports a refusal, and returns whether the request goes on nevertheless.
-    fn refuse(
+    fn reject(
         &self,
         caller: &Caller,
         operation: Operation,
         resource_type: ResourceType,
         name: Option<&str>,
-        cause: RefusalCause<'_>,
+        cause: DenialCause<'_>,
     ) -> bool {
-        self.refusals.add(1);
-        (self.report)(&Refusal {
-            caller,
-            operation,
-            resource_type,
-            name,
-            cause,
-            is_enforced: !self.settings.only_logs,
-        });
+        self.rejections.add(1);
+        (self.report)(&Denial { caller, operation, resource_type, name, cause, is_enforced: !self.settings.only_logs });
         self.settings.only_logs
     }
 }
@@ -271,10 +261,10 @@ impl PartialEq for Authorizer {
 impl MetadataImage {
     /// For tests: replaces the ACLs by ones that allow everybody everything, except these rights of
     /// one user. The image also gets a cluster id, without which no ACL counts.
-    pub fn allow_all_but(&mut self, user: &str, rights: &[(Operation, Resource<'_>)]) {
+    pub fn allow_all_but(&mut self, user: &str, permissions: &[(Operation, Resource<'_>)]) {
         let everything = Acl::allow(WILDCARD, Operation::All, Resource::Topic(WILDCARD));
         let allowed = ResourceType::VALUES.iter().map(|&resource_type| Acl { resource_type, ..everything.clone() });
-        let denied = rights.iter().map(|&(operation, resource)| Acl::deny(user, operation, resource));
+        let denied = permissions.iter().map(|&(operation, resource)| Acl::deny(user, operation, resource));
         self.acls = allowed.chain(denied).collect();
         self.cluster_id.get_or_insert_with(|| "test".into());
     }

@@ -26,7 +26,7 @@ mod suspension;
 mod topic_source;
 
 pub use acl::{
-    Acl, AclFilter, Acls, Operation, PatternType, Permission, Refusal, RefusalCause, Resource, ResourceType, Right,
+    Acl, AclFilter, Acls, Denial, DenialCause, Operation, PatternType, Permission, Resource, ResourceType, Right,
 };
 pub use authorizer::{Authorizer, AuthorizerSettings};
 pub use config::{ConfigResource, ConfigResourceType, Settings};

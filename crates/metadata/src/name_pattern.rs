@@ -8,7 +8,7 @@
 use regex::Regex;
 
 /// The highest count in `{n,m}`.
-const REPEATS_MAX: u32 = 1_000;
+const MAX_REPEATS: u32 = 1_000;
 /// A class that matches nothing.
 const NOTHING: &str = r"[^\x{0}-\x{10ffff}]";
 const POSIX_CLASSES: [&str; 14] = [
@@ -126,7 +126,7 @@ impl<'a> Translator<'a> {
                 return Ok(None);
             }
             let is_allowed =
-                |text: &str| text.is_empty() || text.parse::<u32>().is_ok_and(|count| count <= REPEATS_MAX);
+                |text: &str| text.is_empty() || text.parse::<u32>().is_ok_and(|count| count <= MAX_REPEATS);
             if !is_allowed(least) || !is_allowed(most) {
                 return Err("invalid repeat count");
             }
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn what_re2_refuses_is_refused() {
+    fn what_re2_rejects_is_rejected() {
         let cases = [
             "[",
             "[]",

@@ -148,8 +148,8 @@ mod tests {
             (vec![("ip", None), ("client-id", None)], "Invalid quota entity combination"),
             (vec![("ip", Some("abc-123"))], "abc-123 is not a valid IP"),
         ] {
-            let refusal = QuotaEntity::from_parts(parts).unwrap_err();
-            assert!(refusal.contains(message), "{refusal}");
+            let rejection = QuotaEntity::from_parts(parts).unwrap_err();
+            assert!(rejection.contains(message), "{rejection}");
         }
     }
 

@@ -107,7 +107,7 @@ impl MetadataImage {
                 set(&mut self.undeleted, *topic_id, self.topics.contains_key(topic_id).then_some(*partitions));
             }
             MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => {
-                set(&mut self.abandoned_folders, *topic_id, *deleted_at);
+                set(&mut self.abandoned_prefixes, *topic_id, *deleted_at);
             }
             MetadataRecord::SetLink { name, link } => self.set_link(name, link.as_ref()),
             MetadataRecord::SetDeletedMirror { link_id, topic, mirror } => {

@@ -120,7 +120,7 @@ impl MetadataImage {
                 MetadataRecord::DeleteTopic { topic_id },
             ])
         });
-        let abandoned = self.abandoned_folders.iter();
+        let abandoned = self.abandoned_prefixes.iter();
         kept.chain(
             abandoned.map(|(id, at)| MetadataRecord::SetAbandonedFolder { topic_id: *id, deleted_at: Some(*at) }),
         )

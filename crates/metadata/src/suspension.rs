@@ -11,7 +11,7 @@ use std::sync::Arc;
 pub const CLOCK_SKEW_MAX_MS: u64 = 300_000;
 
 /// Beyond this number, confirmations are forgotten.
-const ENTRIES_MAX: usize = 4096;
+const MAX_ENTRIES: usize = 4096;
 
 /// The kind of a [`Suspension`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl Suspensions {
             let is_confirmed = theirs.is_none();
             self.0.entry(id).or_insert(theirs).take_if(|_| is_confirmed);
         }
-        let excess = self.0.len().saturating_sub(ENTRIES_MAX);
+        let excess = self.0.len().saturating_sub(MAX_ENTRIES);
         self.0.extract_if(.., |_, suspension| suspension.is_none()).take(excess).for_each(drop);
     }
 
@@ -97,6 +97,6 @@ mod tests {
         ours.raise(0, NewerLogs, "kept");
         theirs.confirm_all(1..5000);
         ours.merge(theirs);
-        assert_eq!((ours.0.len(), ours.has(NewerLogs)), (ENTRIES_MAX, true));
+        assert_eq!((ours.0.len(), ours.has(NewerLogs)), (MAX_ENTRIES, true));
     }
 }

@@ -19,7 +19,7 @@ pub struct NetworkConfig {
     pub max_connections: usize,
     /// Connections that only brokers may open at the inter-broker listener, beyond
     /// `max_connections`.
-    pub brokers_room: usize,
+    pub reserved_for_brokers: usize,
     /// `max.connections.per.ip`. Further connections are closed. The default is half of
     /// `max_connections`.
     pub max_connections_per_ip: usize,
@@ -36,7 +36,7 @@ pub struct NetworkConfig {
     /// It is also the time for a connection's handshake and login together.
     pub first_request_timeout: Duration,
     /// Connections of a broker's listener that have not completed their handshake and login.
-    pub max_pending_logins: usize,
+    pub max_pending_authentications: usize,
     /// Time for each 512 KiB of a frame. While the byte budget is used up, a sender has ten seconds
     /// and must send a mebibyte per second, so that slow senders do not hold the budget.
     pub frame_timeout: Duration,
@@ -59,8 +59,8 @@ impl Default for LimitsOfListener {
 
 /// Default of [`NetworkConfig::max_connections`] if the number of open files is not limited.
 pub const MAX_CONNECTIONS: usize = 100_000;
-/// Default of [`NetworkConfig::brokers_room`] if the number of open files is not limited.
-pub const BROKERS_ROOM: usize = 512;
+/// Default of [`NetworkConfig::reserved_for_brokers`] if the number of open files is not limited.
+pub const RESERVED_FOR_BROKERS: usize = 512;
 
 impl Default for NetworkConfig {
     fn default() -> NetworkConfig {
@@ -70,14 +70,14 @@ impl Default for NetworkConfig {
             queued_max_bytes: 512 << 20,
             max_in_flight_requests: 64,
             max_connections: MAX_CONNECTIONS,
-            brokers_room: BROKERS_ROOM,
+            reserved_for_brokers: RESERVED_FOR_BROKERS,
             max_connections_per_ip: MAX_CONNECTIONS / 2,
             max_connections_per_ip_overrides: HashMap::new(),
             max_connection_creation_rate: i32::MAX as u32,
             listeners: HashMap::new(),
             connections_max_idle: Duration::from_secs(600),
             first_request_timeout: Duration::from_secs(30),
-            max_pending_logins: 4096,
+            max_pending_authentications: 4096,
             frame_timeout: Duration::from_secs(30),
         }
     }

@@ -11,7 +11,7 @@ use raftsman_types::{Caller, Principal};
 use crate::{CloseReason, Reservation, ResponseBudget};
 
 /// Length of the shortest request header.
-pub(crate) const HEADER_BYTES_MIN: usize = 8;
+pub(crate) const MIN_HEADER_BYTES: usize = 8;
 /// The response budget of a dispatcher that serves no fetches.
 const DEFAULT_RESPONSE_BYTES: usize = 64 << 20;
 
@@ -61,33 +61,33 @@ impl From<Frame> for Reply {
 }
 
 /// Carries out a request.
-pub type Answer = Pin<Box<dyn Future<Output = Result<Reply, CloseReason>>>>;
+pub type ResponseFuture = Pin<Box<dyn Future<Output = Result<Reply, CloseReason>>>>;
 
 /// A request that has been recognized but not begun. Its future does nothing before its first poll.
 pub struct Dispatched {
-    pub answer: Answer,
+    pub response: ResponseFuture,
     /// Whether it may begin while earlier requests of its kind are not complete.
     pub overlaps: bool,
 }
 
 impl Dispatched {
     /// The answer is there already.
-    pub(crate) fn answered(frame: Frame) -> Dispatched {
-        Dispatched { answer: Box::pin(std::future::ready(Ok(frame.into()))), overlaps: false }
+    pub(crate) fn responded(frame: Frame) -> Dispatched {
+        Dispatched { response: Box::pin(std::future::ready(Ok(frame.into()))), overlaps: false }
     }
 
     /// No request: ends the connection.
     pub(crate) fn closes(close: CloseReason) -> Dispatched {
-        Dispatched { answer: Box::pin(std::future::ready(Err(close))), overlaps: false }
+        Dispatched { response: Box::pin(std::future::ready(Err(close))), overlaps: false }
     }
 
     /// The same after a pause.
     pub(crate) fn after(self, delay: Duration) -> Dispatched {
-        let answer = async move {
+        let response = async move {
             tokio::time::sleep(delay).await;
-            self.answer.await
+            self.response.await
         };
-        Dispatched { answer: Box::pin(answer), overlaps: false }
+        Dispatched { response: Box::pin(response), overlaps: false }
     }
 }
 
@@ -126,7 +126,7 @@ pub trait ConnectionDispatcher: Send {
     ///
     /// # Errors
     /// As there.
-    fn dispatch_before_login(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
+    fn dispatch_before_authentication(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.dispatch(frame, caller)
     }
 

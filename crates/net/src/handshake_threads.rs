@@ -10,9 +10,9 @@ use tokio::task::JoinSet;
 use crate::platform::lower_priority;
 use crate::runtime::multi_thread;
 
-const THREADS_MAX: usize = 8;
+const MAX_THREADS: usize = 8;
 /// A step that takes longer has waited for a processor rather than used it.
-const REST_MAX: Duration = Duration::from_millis(2);
+const MAX_REST: Duration = Duration::from_millis(2);
 /// When the processors are busy, a thread with this niceness gets a third of the time of another.
 const LISTENERS_NICENESS: i32 = 5;
 
@@ -77,7 +77,7 @@ impl HandshakeThreads {
         if let Some(runtime) = &*runtime {
             return Ok(runtime.handle().clone());
         }
-        let threads = (std::thread::available_parallelism().map_or(1, usize::from) / 2).clamp(1, THREADS_MAX);
+        let threads = (std::thread::available_parallelism().map_or(1, usize::from) / 2).clamp(1, MAX_THREADS);
         let niceness = self.niceness;
         let started = multi_thread("handshake", threads).on_thread_start(move || lower_priority(niceness)).build()?;
         Ok(runtime.insert(started).handle().clone())
@@ -95,7 +95,7 @@ async fn with_rests<T>(work: impl Future<Output = T>) -> T {
         std::thread::sleep(rest); // tidy: all tasks of this thread have to wait
         let began = Instant::now();
         let step = work.as_mut().poll(cx);
-        RESTS_UNTIL.set(Instant::now() + began.elapsed().min(REST_MAX));
+        RESTS_UNTIL.set(Instant::now() + began.elapsed().min(MAX_REST));
         step
     })
     .await
@@ -117,11 +117,11 @@ mod tests {
     #[tokio::test]
     async fn a_thread_rests_between_two_steps() {
         let ended = with_rests(async {
-            std::thread::sleep(REST_MAX);
+            std::thread::sleep(MAX_REST);
             Instant::now()
         });
         let ended = ended.await;
-        assert!(with_rests(async { ended.elapsed() }).await >= REST_MAX);
+        assert!(with_rests(async { ended.elapsed() }).await >= MAX_REST);
     }
 
     #[tokio::test]

@@ -39,13 +39,13 @@ mod tests;
 mod threads;
 
 pub use close::CloseReason;
-pub use config::{BROKERS_ROOM, LimitsOfListener, MAX_CONNECTIONS, NetworkConfig};
+pub use config::{LimitsOfListener, MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
 pub use connection::BROKER_CLIENT_PREFIX;
 pub use connection::grpc::GrpcService;
 pub use dial::{HttpClient, HttpError, HttpLimits};
-pub use dial::{Login, Security, connect, connector, endpoint, join_host_port, resolve};
 pub use dial::{Provider, ProviderTimeouts, TokenSource};
-pub use dispatcher::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
+pub use dial::{SaslCredentials, Security, connect, connector, endpoint, join_host_port, resolve};
+pub use dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply, ResponseFuture};
 pub use exchange::{Exchange, ExchangeError, PipelinedExchange, ServedVersions};
 pub use limits::controller::ControllerLimiter;
 pub use listener_security::{ListenerSecurity, PreviousProtocol, SecurityProtocol};

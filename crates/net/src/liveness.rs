@@ -26,7 +26,7 @@ const RECEIPT_INTERVAL: Duration = Duration::from_millis(300);
 /// An empty frame of an unassigned type, which every peer ignores (RFC 9113, section 5.5).
 const RECEIPT: &[u8] = &[0, 0, 0, 0xf5, 0, 0, 0, 0, 0];
 /// The most bytes that are read before HTTP/2 asks for them.
-const READ_AHEAD_MAX: usize = 1 << 20;
+const MAX_READ_AHEAD: usize = 1 << 20;
 
 /// The longest ping interval for a connection with this silence limit. Each ping wakes both nodes, so
 /// a connection with a long limit sends it only two seconds before that limit.
@@ -47,7 +47,7 @@ pub struct Liveness<S> {
     timer: Pin<Box<Sleep>>,
     /// Whether the timer runs for the answer to a ping. It starts when this side finds the
     /// connection idle, so that a pause of this process is not held against the peer.
-    awaits_answer: bool,
+    awaits_response: bool,
     read_ahead: BytesMut,
     /// The part of a receipt that is not written yet.
     receipt: &'static [u8],
@@ -63,7 +63,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
             last_read: now,
             last_write: now,
             timer: Box::pin(sleep_until(now + ping_interval(silence_limit))),
-            awaits_answer: false,
+            awaits_response: false,
             read_ahead: BytesMut::new(),
             receipt: &[],
         }
@@ -71,7 +71,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
 
     fn bytes_arrived(&mut self) {
         self.last_read = Instant::now();
-        if std::mem::take(&mut self.awaits_answer) {
+        if std::mem::take(&mut self.awaits_response) {
             self.timer.as_mut().reset(self.last_read + ping_interval(self.silence_limit));
         }
     }
@@ -87,7 +87,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
             let (now, idle_at) = (Instant::now(), self.last_read + ping_interval(self.silence_limit));
             if now < idle_at {
                 self.timer.as_mut().reset(idle_at);
-            } else if std::mem::replace(&mut self.awaits_answer, true) {
+            } else if std::mem::replace(&mut self.awaits_response, true) {
                 let silence = format!("it has sent nothing for {:?}", self.silence_limit);
                 return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, silence)));
             } else {
@@ -99,7 +99,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
     /// Reads what has arrived. HTTP/2 stops reading while it cannot write the answer to a ping.
     fn read_waiting_bytes(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         let mut chunk = [0; 4096];
-        while self.read_ahead.len() < READ_AHEAD_MAX {
+        while self.read_ahead.len() < MAX_READ_AHEAD {
             let mut buffer = ReadBuf::new(&mut chunk);
             if Pin::new(&mut self.socket).poll_read(cx, &mut buffer)?.is_pending() || buffer.filled().is_empty() {
                 break;

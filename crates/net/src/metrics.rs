@@ -22,10 +22,10 @@ pub struct ListenerMetrics {
     pub opened: Counter,
     pub closed: Counter,
     /// Connections that a limit refused.
-    pub refused: Counter,
-    pub logins: Counter,
-    pub failed_logins: Counter,
-    /// Logins on a connection that has a session already (KIP-368). `logins` and `failed_logins`
+    pub rejected: Counter,
+    pub authentications: Counter,
+    pub failed_authentications: Counter,
+    /// Logins on a connection that has a session already (KIP-368). `authentications` and `failed_authentications`
     /// do not include them.
     pub reauthentications: Counter,
     pub failed_reauthentications: Counter,

@@ -15,7 +15,7 @@ use raftsman_types::Counter;
 use tokio::sync::{Mutex, Notify};
 
 /// Waiting for memory is better than sending a smaller response than this.
-const SHARE_BYTES_MIN: usize = 32 << 10;
+const MIN_SHARE_BYTES: usize = 32 << 10;
 
 /// The memory that the responses of all connections may use together (`queued.max.response.bytes`).
 #[derive(Debug)]
@@ -48,7 +48,7 @@ impl Queue {
 impl ResponseBudget {
     pub fn new(limit: usize) -> Arc<ResponseBudget> {
         Arc::new(ResponseBudget {
-            limit: limit.max(SHARE_BYTES_MIN),
+            limit: limit.max(MIN_SHARE_BYTES),
             used: AtomicUsize::new(0),
             share_queue: Queue::default(),
             batch_queue: Queue::default(),
@@ -84,10 +84,10 @@ impl ResponseBudget {
     /// never read cannot take it.
     fn share(&self, others: usize) -> usize {
         let free = self.limit.saturating_sub(others);
-        if free < SHARE_BYTES_MIN {
+        if free < MIN_SHARE_BYTES {
             return 0;
         }
-        ((self.limit / 2).saturating_sub(others) / 4).max(free / 256).max(SHARE_BYTES_MIN)
+        ((self.limit / 2).saturating_sub(others) / 4).max(free / 256).max(MIN_SHARE_BYTES)
     }
 
     /// Whether a response's first batch may be sent although it exceeds the share. A batch of any
@@ -299,7 +299,7 @@ mod tests {
         assert!(!next.reserve_batch(MIB));
         let mut waiting = pin!(next.wait());
         assert!(!is_ready(waiting.as_mut()) && budget.is_exhausted());
-        assert!(response(&budget).filled >= SHARE_BYTES_MIN);
+        assert!(response(&budget).filled >= MIN_SHARE_BYTES);
         unread.pop();
         assert!(large().is_none(), "a newcomer does not overtake");
         assert!(is_ready(waiting));

@@ -16,7 +16,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_refused_connection_is_called_that() {
+    async fn a_rejected_connection_is_called_that() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();
         drop(listener);

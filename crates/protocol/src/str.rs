@@ -158,7 +158,7 @@ mod tests {
     use std::collections::HashMap;
 
     #[test]
-    fn looks_up_by_str_and_refuses_other_bytes() {
+    fn looks_up_by_str_and_rejects_other_bytes() {
         let map = HashMap::from([(Str::from("orders"), 1)]);
         assert_eq!(map.get("orders"), Some(&1));
         assert!(Str::from_utf8(Bytes::from_static(&[0xff])).is_err());

@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn a_string_over_32767_bytes_is_refused() {
+    fn a_string_over_32767_bytes_is_rejected() {
         let long = Str::from("a".repeat(0x8000));
         assert!(Writer::new().string(&long, true).is_err());
         assert!(Writer::new().string(&long, false).is_err());

@@ -19,7 +19,7 @@ use crate::rate::{SampledRate, Window, pause_for};
 const CALM: Duration = Duration::from_secs(60);
 /// The most debt of earlier requests that is kept, as the time to pay for it. Clients that connect
 /// again for each request never pause, and their debt would silence the quota's clients for days.
-const DEBT_MAX: Duration = Duration::from_secs(300);
+const MAX_DEBT: Duration = Duration::from_secs(300);
 
 /// How often and how long the clients of one meter were told to pause.
 #[derive(Debug, Clone, PartialEq)]
@@ -82,9 +82,9 @@ impl Quota {
     /// Counts usage that has happened, and returns the pause that follows from it.
     pub fn charge(&self, now: MonotonicTime, amount: f64) -> Duration {
         let mut meter = self.meter.lock();
-        meter.bucket.forgive_beyond(self.window, now, self.limit, DEBT_MAX);
+        meter.bucket.forgive_beyond(self.window, now, self.limit, MAX_DEBT);
         self.record(&mut meter, now, amount);
-        self.checked_room(&mut meter, now).err().unwrap_or_default()
+        self.checked_space(&mut meter, now).err().unwrap_or_default()
     }
 
     /// Counts the time that a request kept a thread busy. The pause is at most one sample and
@@ -93,16 +93,16 @@ impl Quota {
         let mut meter = self.meter.lock();
         meter.rate.record(self.window, now, busy.as_secs_f64() * 100.0);
         meter.matters_until = now + self.window.span();
-        pause_for(-meter.rate.room(self.window, now, self.limit), self.limit).min(self.window.sample)
+        pause_for(-meter.rate.space(self.window, now, self.limit), self.limit).min(self.window.sample)
     }
 
     /// The amount that may be used now without a pause.
     ///
     /// # Errors
     /// The quota is exceeded, and the client has to pause for this long.
-    pub fn room(&self, now: MonotonicTime) -> Result<f64, Duration> {
-        let room = self.checked_room(&mut self.meter.lock(), now)?;
-        Ok(room.min(self.limit * self.window.complete_span().as_secs_f64()))
+    pub fn space(&self, now: MonotonicTime) -> Result<f64, Duration> {
+        let space = self.checked_space(&mut self.meter.lock(), now)?;
+        Ok(space.min(self.limit * self.window.complete_span().as_secs_f64()))
     }
 
     /// Counts usage unless the quota is exceeded already. So an amount that is larger than the
@@ -112,7 +112,7 @@ impl Quota {
     /// Nothing was counted, and the client has to pause for this long.
     pub fn admit(&self, now: MonotonicTime, amount: f64) -> Result<(), Duration> {
         let mut meter = self.meter.lock();
-        self.checked_room(&mut meter, now)?;
+        self.checked_space(&mut meter, now)?;
         self.record(&mut meter, now, amount);
         Ok(())
     }
@@ -139,10 +139,10 @@ impl Quota {
         begins.then(|| throttled.clone())
     }
 
-    fn checked_room(&self, meter: &mut Meter, now: MonotonicTime) -> Result<f64, Duration> {
+    fn checked_space(&self, meter: &mut Meter, now: MonotonicTime) -> Result<f64, Duration> {
         let tokens = meter.bucket.balance(self.window, now, self.limit).tokens;
-        let room = meter.rate.room(self.window, now, self.limit).min(tokens);
-        if room < 0.0 { Err(pause_for(-room, self.limit)) } else { Ok(room) }
+        let space = meter.rate.space(self.window, now, self.limit).min(tokens);
+        if space < 0.0 { Err(pause_for(-space, self.limit)) } else { Ok(space) }
     }
 
     fn record(&self, meter: &mut Meter, now: MonotonicTime, amount: f64) {
@@ -190,7 +190,7 @@ mod tests {
             [(1, 16_384.0, MB), (1, 16_384.0, 50.0 * MB), (1, MB, MB), (4, MB, 50.0 * MB)]
         {
             assert_near_the_quota(connections, |quota, now| {
-                let bytes = quota.room(now).map(|room| (room.min(asked) / batch).floor().max(1.0) * batch);
+                let bytes = quota.space(now).map(|space| (space.min(asked) / batch).floor().max(1.0) * batch);
                 match bytes.and_then(|bytes| quota.admit(now, bytes).map(|()| bytes)) {
                     Ok(bytes) => (bytes, Duration::ZERO),
                     Err(pause) => (0.0, pause),
@@ -203,17 +203,17 @@ mod tests {
     fn the_debt_of_clients_that_never_pause_does_not_pile_up() {
         let (quota, at) = (quota(100.0), |seconds: u64| MonotonicTime::from_millis(seconds * 1000));
         let pauses = (0..=3600).map(|second| quota.charge(at(second), 200.0));
-        assert_eq!(pauses.max(), Some(DEBT_MAX + Duration::from_secs(2)));
-        assert!(quota.room(at(3901)).is_err() && quota.room(at(3902)).is_ok());
+        assert_eq!(pauses.max(), Some(MAX_DEBT + Duration::from_secs(2)));
+        assert!(quota.space(at(3901)).is_err() && quota.space(at(3902)).is_ok());
     }
 
     #[test]
-    fn an_amount_larger_than_the_window_passes_once_and_a_refused_one_is_not_counted() {
+    fn an_amount_larger_than_the_window_passes_once_and_a_rejected_one_is_not_counted() {
         let (quota, now) = (quota(100.0), MonotonicTime::default());
-        assert_eq!(quota.room(now), Ok(1000.0));
+        assert_eq!(quota.space(now), Ok(1000.0));
         assert_eq!(quota.admit(now, 1500.0), Ok(()));
         assert_eq!(quota.admit(now, 1500.0), Err(Duration::from_secs(5)));
-        assert_eq!(quota.room(now), Err(Duration::from_secs(5)));
+        assert_eq!(quota.space(now), Err(Duration::from_secs(5)));
     }
 
     #[test]

@@ -19,14 +19,14 @@ use crate::precedence::{self, Match, Subject};
 use crate::rate::Window;
 
 /// The limit of each [`Table`], besides meters of entities without a default.
-const METERS_MAX: usize = 10_000;
+const MAX_METERS: usize = 10_000;
 /// How long an unused meter is kept for its metrics, while there is room.
 const KEPT: Duration = Duration::from_secs(3600);
 /// The least time between two searches for unused meters in a full table, and in another.
 const SWEEP_WHEN_FULL: Duration = Duration::from_secs(1);
 const SWEEP: Duration = Duration::from_secs(60);
 /// The most meters that metrics show.
-const SHOWN_MAX: usize = 100;
+const MAX_SHOWN: usize = 100;
 /// Stands for the names that found no room.
 const OTHERS: &str = "<others>";
 /// One line per second, averaged over the default quota window.
@@ -89,7 +89,7 @@ impl Meters {
         let mut shown: Vec<_> = meters.map(|meter| meter.lock().throttled.clone()).filter(is_shown).collect();
         drop(tables);
         shown.sort_by_key(|throttled| Reverse(throttled.until));
-        shown.truncate(SHOWN_MAX);
+        shown.truncate(MAX_SHOWN);
         shown
     }
 
@@ -99,12 +99,12 @@ impl Meters {
         let Tables { with_client_id, other } = tables.entry(kind).or_default();
         let others = |name: Option<Arc<str>>| name.map(|_| Arc::from(OTHERS));
         let has_client_id = subject.client_id.as_deref().is_some_and(|id| id != OTHERS);
-        let table = if has_client_id && (with_client_id.has_room(now, &subject) || !is_default) {
+        let table = if has_client_id && (with_client_id.has_space(now, &subject) || !is_default) {
             with_client_id
         } else {
             // The further client ids of one user do not share a meter with those of another.
             subject.client_id = others(subject.client_id);
-            if !other.has_room(now, &subject) && is_default {
+            if !other.has_space(now, &subject) && is_default {
                 (subject.user, subject.address) = (others(subject.user), others(subject.address));
             }
             other
@@ -124,14 +124,14 @@ impl Tables {
 
 impl Table {
     /// Whether the subject has a meter or can get one. Drops unused meters from time to time.
-    fn has_room(&mut self, now: MonotonicTime, subject: &Subject) -> bool {
-        let is_full = self.meters.len() >= METERS_MAX;
+    fn has_space(&mut self, now: MonotonicTime, subject: &Subject) -> bool {
+        let is_full = self.meters.len() >= MAX_METERS;
         let (interval, kept) = if is_full { (SWEEP_WHEN_FULL, Duration::ZERO) } else { (SWEEP, KEPT) };
         if now.since(self.swept) >= interval {
             self.swept = now;
             self.meters.retain(|_, meter| Arc::strong_count(meter) > 1 || now < meter.lock().matters_until + kept);
         }
-        self.meters.len() < METERS_MAX || self.meters.contains_key(subject)
+        self.meters.len() < MAX_METERS || self.meters.contains_key(subject)
     }
 }
 
@@ -197,9 +197,9 @@ mod tests {
         let mut node = Node::new();
         node.set(&[("user", Some("eve")), ("client-id", Some("named"))], 100.0);
         assert_eq!(node.produce("eve", "first", 2000.0), 10);
-        let pauses: Vec<u64> = (0..METERS_MAX + 1).map(|id| node.produce("eve", &id.to_string(), 1000.0)).collect();
-        assert_eq!(pauses[METERS_MAX - 2..], [0, 0, 10]);
-        assert_eq!(node.len(), METERS_MAX + 1);
+        let pauses: Vec<u64> = (0..MAX_METERS + 1).map(|id| node.produce("eve", &id.to_string(), 1000.0)).collect();
+        assert_eq!(pauses[MAX_METERS - 2..], [0, 0, 10]);
+        assert_eq!(node.len(), MAX_METERS + 1);
         node.now = node.now + 2 * SECOND;
         assert_eq!(node.produce("eve", "first", 0.0), 10, "its usage is not forgotten");
         assert_eq!((node.produce("ann", "new", 1000.0), node.produce("eve", "named", 1000.0)), (0, 0));
@@ -209,10 +209,10 @@ mod tests {
     }
 
     #[test]
-    fn a_second_kind_of_quota_takes_no_room_from_the_first() {
+    fn a_second_kind_of_quota_takes_no_space_from_the_first() {
         let mut node = Node::new();
         node.image.quotas.insert((QuotaEntity::from_parts([("client-id", None)]).unwrap(), QuotaKind::Fetch), 1.0);
-        for id in (0..METERS_MAX).map(|id| id.to_string()) {
+        for id in (0..MAX_METERS).map(|id| id.to_string()) {
             let caller = Caller::of(Principal::anonymous()).with_client_id(Some(&id));
             node.meters.of_caller(&node.image, node.now, QuotaKind::Fetch, &caller).unwrap();
             assert_eq!(node.produce("ann", &id, 1000.0), 0, "{id}");
@@ -222,10 +222,10 @@ mod tests {
     #[test]
     fn the_number_of_meters_is_limited_with_any_number_of_users() {
         let node = Node::new();
-        for user in 0..3 * METERS_MAX {
+        for user in 0..3 * MAX_METERS {
             node.produce(&user.to_string(), "app", 1.0);
         }
-        assert_eq!(node.len(), 2 * METERS_MAX + 1);
+        assert_eq!(node.len(), 2 * MAX_METERS + 1);
     }
 
     #[test]
@@ -250,7 +250,7 @@ mod tests {
         node.now = node.now + 61 * SECOND;
         assert!(is_logged(&node, "app"));
         let shown = node.meters.throttled(node.now);
-        assert_eq!((shown.len(), shown[0].count, shown[0].time), (SHOWN_MAX, 3, 3 * SECOND));
+        assert_eq!((shown.len(), shown[0].count, shown[0].time), (MAX_SHOWN, 3, 3 * SECOND));
         assert_eq!(node.meters.throttled(node.now + KEPT + SECOND), []);
     }
 }

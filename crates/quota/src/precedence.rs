@@ -7,7 +7,7 @@ use raftsman_metadata::{MetadataImage, QuotaEntity, QuotaKind, QuotaName};
 use raftsman_types::{Caller, Principal};
 
 /// Longer names are cut, which bounds the memory of meters. Names that begin alike then share one.
-const NAME_BYTES_MAX: usize = 256;
+const MAX_NAME_BYTES: usize = 256;
 
 /// The clients that share a meter: all with the same values in the fields that are set.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -62,8 +62,8 @@ pub(crate) fn of_address(image: &MetadataImage, address: IpAddr) -> Option<Match
 fn meter_name(name: &Arc<str>) -> Arc<str> {
     match name.len() {
         0 => "<none>".into(),
-        1..=NAME_BYTES_MAX => name.clone(),
-        _ => (0..=NAME_BYTES_MAX).rev().find_map(|end| name.get(..end)).unwrap_or_default().into(),
+        1..=MAX_NAME_BYTES => name.clone(),
+        _ => (0..=MAX_NAME_BYTES).rev().find_map(|end| name.get(..end)).unwrap_or_default().into(),
     }
 }
 

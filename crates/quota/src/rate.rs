@@ -59,7 +59,7 @@ impl SampledRate {
     }
 
     /// The amount that can be added before the rate exceeds `limit`. Negative if it does already.
-    pub fn room(&mut self, window: Window, now: MonotonicTime, limit: f64) -> f64 {
+    pub fn space(&mut self, window: Window, now: MonotonicTime, limit: f64) -> f64 {
         self.expire(window, now);
         let age = self.samples.front().map_or(Duration::ZERO, |oldest| now.since(oldest.first));
         // A short history is padded with whole samples, so that a first burst is no endless rate.
@@ -87,16 +87,16 @@ mod tests {
     fn the_window_is_the_age_of_the_oldest_sample_padded_to_ten_seconds() {
         let (window, at) = (Window::default(), MonotonicTime::from_millis);
         let mut rate = SampledRate::default();
-        assert_eq!(rate.room(window, at(0), 100.0), 1000.0);
+        assert_eq!(rate.space(window, at(0), 100.0), 1000.0);
         rate.record(window, at(0), 700.0);
         rate.record(window, at(500), 500.0);
         rate.record(window, at(3000), 100.0);
-        let rooms = [3000, 3250, 10_500, 11_250, 11_500, 14_000].map(|now| rate.room(window, at(now), 100.0));
-        assert_eq!(rooms, [-300.0, -275.0, -250.0, -175.0, 950.0, 1000.0]);
+        let spaces = [3000, 3250, 10_500, 11_250, 11_500, 14_000].map(|now| rate.space(window, at(now), 100.0));
+        assert_eq!(spaces, [-300.0, -275.0, -250.0, -175.0, 950.0, 1000.0]);
     }
 
     #[test]
-    fn pauses_are_whole_milliseconds_and_fit_into_an_answer() {
+    fn pauses_are_whole_milliseconds_and_fit_into_a_response() {
         let ms = |excess, limit| pause_for(excess, limit).as_millis();
         assert_eq!([ms(300.0, 100.0), ms(0.001, 100.0), ms(-5.0, 1.0)], [3000, 1, 0]);
         assert_eq!(ms(1e9, f64::MIN_POSITIVE), i32::MAX as u128);

@@ -6,7 +6,7 @@ use crate::limits::{TimestampType, ValidationLimits};
 
 /// The most invalid records listed for a batch. Kafka lists all of them; clients fail the others as
 /// well.
-const RECORD_ERRORS_MAX: usize = 100;
+const MAX_RECORD_ERRORS: usize = 100;
 
 /// Checks the records of a batch and lists those that break a rule of the topic (KIP-467).
 pub(crate) struct RecordChecks<'a> {
@@ -55,7 +55,7 @@ impl<'a> RecordChecks<'a> {
     fn add(&mut self, fault: RecordFault) {
         self.errors.count += 1;
         self.errors.has_bad_timestamp |= matches!(fault, RecordFault::Timestamp { .. });
-        if self.errors.named.len() < RECORD_ERRORS_MAX {
+        if self.errors.named.len() < MAX_RECORD_ERRORS {
             self.errors.named.push(RecordError { index: self.index, fault });
         }
     }

@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn records_of_another_batch_are_refused() {
+    fn records_of_another_batch_are_rejected() {
         let batch = parsed(built(Compression::None));
         let outside = Record { offset: 103, ..all(&batch)[0].clone() };
         assert!(rewrite_batch(&batch, &[outside], None).is_err());

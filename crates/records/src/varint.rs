@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_cut_and_overlong_numbers() {
+    fn rejects_cut_and_overlong_numbers() {
         assert_eq!(VarintReader::new(&[0x80], 0).varlong(), None);
         assert_eq!(VarintReader::new(&[0xff; 11], 0).varlong(), None);
         let mut out = BytesMut::new();

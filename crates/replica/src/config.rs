@@ -25,7 +25,7 @@ pub struct ReplicaConfig {
     /// How long one step of a flush may take before the disk counts as stalled. The default is two
     /// broker sessions: a stalled disk is as bad as a broker that does not answer, but busy disks
     /// often pause for a moment.
-    pub disk_patience: Duration,
+    pub disk_stall_timeout: Duration,
     /// Settings from the node's file. Its `log.*` keys apply to topics without settings of their
     /// own.
     pub file: Arc<StaticSettings>,
@@ -131,7 +131,7 @@ impl ReplicaConfig {
             replica_lag_time_max: Duration::from_secs(30),
             session_timeout: Duration::from_secs(1),
             inter_broker_security: Security::Plaintext,
-            disk_patience: Duration::from_secs(2),
+            disk_stall_timeout: Duration::from_secs(2),
             file: Arc::default(),
             unusable_directories: Vec::new(),
             reserved_bytes: 256 << 20,

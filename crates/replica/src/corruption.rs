@@ -12,8 +12,8 @@ use raftsman_log::SegmentRepair;
 use raftsman_types::{DirectoryId, MonotonicTime, Offset, TopicIdPartition, WallTime};
 use tokio::sync::Notify;
 
-const RETRY_MIN: Duration = Duration::from_millis(200);
-const RETRY_MAX: Duration = Duration::from_secs(10);
+const MIN_RETRY: Duration = Duration::from_millis(200);
+const MAX_RETRY: Duration = Duration::from_secs(10);
 /// Each attempt makes the other replicas read their corrupt segments again.
 const RETRY_UNRECOVERABLE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -113,7 +113,7 @@ impl Findings {
             missing: Vec::new(),
             obstacle: None,
             retry_at: MonotonicTime::default(),
-            backoff: RETRY_MIN,
+            backoff: MIN_RETRY,
         };
         open.insert(key, finding);
         self.wake.notify_one();
@@ -141,7 +141,7 @@ impl Findings {
         let mut open = self.open.lock();
         let finding = open.get_mut(&key)?;
         finding.retry_at = now + finding.backoff;
-        let limit = if obstacle.needs_operator() { RETRY_UNRECOVERABLE } else { RETRY_MAX };
+        let limit = if obstacle.needs_operator() { RETRY_UNRECOVERABLE } else { MAX_RETRY };
         finding.backoff = limit.min(2 * finding.backoff);
         (finding.obstacle.replace(obstacle.clone()) != Some(obstacle)).then(|| finding.describe(key.0))
     }

@@ -13,8 +13,8 @@ use tracing::Level;
 /// An incident is logged when it has not happened again for this long.
 const QUIET: Duration = Duration::from_millis(500);
 /// An incident that keeps happening is logged at this interval.
-const DELAY_MAX: Duration = Duration::from_secs(5);
-const EXAMPLES_MAX: usize = 3;
+const MAX_DELAY: Duration = Duration::from_secs(5);
+const MAX_EXAMPLES: usize = 3;
 /// The least time between two lines about a lost connection to one broker.
 const LOST_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -164,7 +164,7 @@ struct IncidentCount {
 
 impl IncidentCount {
     fn due(&self) -> MonotonicTime {
-        (self.last + QUIET).min(self.first + DELAY_MAX)
+        (self.last + QUIET).min(self.first + MAX_DELAY)
     }
 
     fn partitions(&self) -> String {
@@ -237,7 +237,7 @@ impl Incidents {
         let tally = tallies.entry(incident).or_insert(empty);
         tally.count += usize::from(at.is_none_or(|at| tally.counted.insert(at)));
         tally.last = now;
-        let example = (tally.examples.len() < EXAMPLES_MAX).then(example);
+        let example = (tally.examples.len() < MAX_EXAMPLES).then(example);
         let example = example.filter(|example| !tally.examples.contains(example));
         example.map(|example| tally.examples.push(example)).is_some()
     }

@@ -69,7 +69,7 @@ pub use clock::{Clock, SystemClock};
 pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig};
 pub use consumer_lag::ConsumerLag;
 pub use contact::deletion_guard::DeletionGuard;
-pub use contact::heartbeats::HeartbeatAnswer;
+pub use contact::heartbeats::HeartbeatOutcome;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 pub use corruption::{Corruption, QuarantineEntry, RepairStatus};
 pub use description::{DirectoryDescription, DirectoryState};
@@ -91,7 +91,7 @@ pub use requests::mirror::{MirrorChange, MirrorLog};
 pub use requests::read::{
     FetchError, FetchRead, FetchSettings, Fetched, Isolation, ListedOffset, OffsetReader, PartitionState, ReplicaRole,
 };
-pub use requests::refused_batches::RefusedBatches;
+pub use requests::rejected_batches::RejectedBatches;
 pub use requests::transactions::{TransactionGuard, TransactionStatus, TransactionalBatch};
 pub use startup::replicas::OpenError;
 pub use streams::service::{LeaderStream, ReplicationService};

@@ -12,7 +12,7 @@ use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 /// After this many failures in a row the bucket counts as down.
-const FAILURES_MAX: u32 = 5;
+const MAX_FAILURES: u32 = 5;
 /// How soon a transfer that waits notices a changed quota.
 const QUOTA_CHECK: Duration = Duration::from_millis(100);
 
@@ -61,7 +61,7 @@ impl MeteredBucket {
             return Ok(permit);
         }
         let permit = Arc::clone(of).acquire_owned().await.ok();
-        let is_up = self.failures_in_a_row.load(Ordering::Relaxed) < FAILURES_MAX;
+        let is_up = self.failures_in_a_row.load(Ordering::Relaxed) < MAX_FAILURES;
         permit
             .filter(|_| is_up)
             .ok_or_else(|| BucketError::Failed("the latest requests to object storage failed".to_owned()))
@@ -125,7 +125,7 @@ impl Bucket for MeteredBucket {
         Box::pin(self.request(Box::pin(async move { self.bucket.delete(keys).await })))
     }
 
-    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
-        Box::pin(self.request(Box::pin(async move { self.bucket.list(folder).await })))
+    fn list<'a>(&'a self, prefix: &'a str) -> BucketFuture<'a, Vec<String>> {
+        Box::pin(self.request(Box::pin(async move { self.bucket.list(prefix).await })))
     }
 }

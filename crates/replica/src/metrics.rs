@@ -117,7 +117,7 @@ impl TopicTraffic {
     pub(crate) fn read_failed(&self, error: FetchError) {
         if matches!(
             error,
-            FetchError::Damaged
+            FetchError::Corrupt
                 | FetchError::Repairing
                 | FetchError::TooManyOpenFiles
                 | FetchError::Storage

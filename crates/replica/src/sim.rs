@@ -11,7 +11,7 @@
 //! - [`begin_cleaning`](SteppedReplicas::begin_cleaning) and [`clean`](SteppedReplicas::clean)
 //!   replace the cleaner thread, and [`step_move`](SteppedReplicas::step_move) those that move
 //!   replicas between log directories;
-//! - [`isr_request`](SteppedReplicas::isr_request) and [`IsrRequest::answered`] replace the task
+//! - [`isr_request`](SteppedReplicas::isr_request) and [`IsrRequest::responded`] replace the task
 //!   that talks to the controller. There is one, which waits for each answer before it sends the
 //!   next request;
 //! - [`wanted_streams`](SteppedReplicas::wanted_streams), [`dial`](SteppedReplicas::dial) and
@@ -45,7 +45,7 @@ use crate::requests::waiters::CommitOutcome;
 use crate::streams::follower_connection::{FollowerConnection, FollowerFrames};
 use crate::streams::leader_connection::{LeaderConnection, LeaderFrames};
 use crate::{
-    AppendError, BoxFuture, Clock, ControllerLink, DeleteRecordsError, HeartbeatAnswer, IsrChange, IsrChangeFailure,
+    AppendError, BoxFuture, Clock, ControllerLink, DeleteRecordsError, HeartbeatOutcome, IsrChange, IsrChangeFailure,
     IsrChangeResult, OpenError, RecordsDeleted, ReplicaConfig, ReplicaManager, TransactionMarker,
 };
 
@@ -173,8 +173,8 @@ impl SteppedReplicas {
     }
 
     /// See [`ReplicaManager::controller_heard`].
-    pub fn controller_heard(&self, sent: MonotonicTime, answer: &HeartbeatAnswer) -> bool {
-        self.manager.core().controller_heard(sent, answer)
+    pub fn controller_heard(&self, sent: MonotonicTime, response: &HeartbeatOutcome) -> bool {
+        self.manager.core().controller_heard(sent, response)
     }
 
     /// Whether this broker was paused and does not know yet what happened meanwhile. Requests wait
@@ -383,8 +383,8 @@ impl IsrRequest {
     }
 
     /// Reports the answer to the leaders.
-    pub fn answered(self, answer: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
-        self.0.answered(answer);
+    pub fn responded(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
+        self.0.responded(response);
     }
 }
 
@@ -397,8 +397,8 @@ impl RemoteLogCommit {
     }
 
     /// Queues again what the controller has not taken. Returns whether it has taken anything.
-    pub fn answered(self, answer: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
-        self.0.answered(&self.1, answer)
+    pub fn responded(self, response: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
+        self.0.responded(&self.1, response)
     }
 }
 

@@ -9,10 +9,10 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 /// The most wake-ups that are held back. With more, the other threads have enough to do.
-const HELD_MAX: usize = 1024;
+const MAX_HELD: usize = 1024;
 
 /// How many of the latest wake-ups are searched for a duplicate.
-const SEARCHED_MAX: usize = 32;
+const MAX_SEARCHED: usize = 32;
 
 /// The addresses of a wake-up's target and function.
 type WakeKey = Option<(usize, usize)>;
@@ -47,7 +47,7 @@ impl Drop for HeldWakes {
 /// Like [`run_soon`], but does nothing if the same wake-up is held back already.
 pub(crate) fn wake_soon<T: 'static>(target: &Arc<T>, wake: fn(&T)) {
     let key = Some((Arc::as_ptr(target).addr(), wake as usize));
-    let is_held = HELD.with_borrow(|held| held.iter().flatten().rev().take(SEARCHED_MAX).any(|other| other.0 == key));
+    let is_held = HELD.with_borrow(|held| held.iter().flatten().rev().take(MAX_SEARCHED).any(|other| other.0 == key));
     if !is_held {
         let target = Arc::clone(target);
         hold(key, move || wake(&target));
@@ -61,7 +61,7 @@ pub(crate) fn run_soon(wake: impl FnOnce() + 'static) {
 
 fn hold(key: WakeKey, wake: impl FnOnce() + 'static) {
     let now = HELD.with_borrow_mut(|held| match held {
-        Some(held) if held.len() < HELD_MAX => {
+        Some(held) if held.len() < MAX_HELD => {
             held.push((key, Box::new(wake)));
             None
         }
@@ -100,12 +100,12 @@ mod tests {
         };
         wake();
         let (outer, inner) = (HeldWakes::begin(), HeldWakes::begin());
-        (0..HELD_MAX).for_each(|_| wake());
+        (0..MAX_HELD).for_each(|_| wake());
         drop(inner);
         assert_eq!(woken.get(), 1);
         wake();
         assert_eq!(woken.get(), 2);
         drop(outer);
-        assert_eq!(woken.get(), HELD_MAX + 2);
+        assert_eq!(woken.get(), MAX_HELD + 2);
     }
 }

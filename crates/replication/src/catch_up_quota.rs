@@ -8,10 +8,10 @@ use raftsman_types::MonotonicTime;
 /// any rate.
 const BYTE: i128 = 1_000_000_000;
 /// How long an unused quota is kept.
-const SAVED_MAX: Duration = Duration::from_secs(1);
+const MAX_SAVED: Duration = Duration::from_secs(1);
 /// The longest wait after too much was sent. A single batch can be larger than a low rate allows in
 /// an hour. Kafka also forgets the excess after ten seconds.
-const OWED_MAX: Duration = Duration::from_secs(10);
+const MAX_OWED: Duration = Duration::from_secs(10);
 /// After the quota was used up, transfers continue when this much has accrued again, not with every
 /// byte.
 const RESUME_AFTER: Duration = Duration::from_millis(100);
@@ -62,7 +62,7 @@ impl CatchUpQuota {
     pub fn spend(&mut self, bytes: usize, now: MonotonicTime) {
         if self.bytes_per_second != i64::MAX {
             self.fill(now);
-            self.units = (self.units - bytes as i128 * BYTE).max(-self.worth(OWED_MAX));
+            self.units = (self.units - bytes as i128 * BYTE).max(-self.worth(MAX_OWED));
         }
     }
 
@@ -77,7 +77,7 @@ impl CatchUpQuota {
     fn fill(&mut self, now: MonotonicTime) {
         let accrued = self.worth(now.since(self.filled_at));
         self.filled_at = self.filled_at.max(now);
-        self.units = (self.units + accrued).min(self.worth(SAVED_MAX).max(BYTE));
+        self.units = (self.units + accrued).min(self.worth(MAX_SAVED).max(BYTE));
     }
 
     fn worth(&self, time: Duration) -> i128 {

@@ -10,7 +10,7 @@ const COUNTED_FOR: Duration = Duration::from_millis(100);
 /// After this many old bytes without a new record, nobody seems to wait for the follower.
 const QUIET_FROM_BYTES: usize = 64 << 20;
 /// The most bytes that may be sent on top of the window at once.
-const EARNED_BYTES_MAX: usize = 8 << 20;
+const MAX_EARNED_BYTES: usize = 8 << 20;
 /// How many waiting subscriptions a tick returns. New records queue behind them.
 const CHECKED_PER_TICK: usize = 256;
 
@@ -60,7 +60,7 @@ impl CatchUpWindow {
     pub fn appended(&mut self, bytes: usize, is_behind: bool) {
         self.quiet_bytes = 0;
         if is_behind {
-            self.earned_bytes = (self.earned_bytes + bytes).min(EARNED_BYTES_MAX);
+            self.earned_bytes = (self.earned_bytes + bytes).min(MAX_EARNED_BYTES);
         }
     }
 
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn only_acks_of_the_same_subscription_make_room() {
+    fn only_acks_of_the_same_subscription_make_space() {
         let mut window = CatchUpWindow::new(1000);
         assert_eq!(fill(&mut window, 0), 10);
         window.acked(0, 10);
@@ -164,12 +164,12 @@ mod tests {
         window.appended(500, true);
         assert_eq!(fill(&mut window, 0), 15);
         window.appended(1 << 30, true);
-        window.sent(1, 16, EARNED_BYTES_MAX - 200, at(0));
+        window.sent(1, 16, MAX_EARNED_BYTES - 200, at(0));
         assert_eq!(fill(&mut window, 16), 2);
     }
 
     #[test]
-    fn a_missing_ack_holds_its_room_only_for_a_moment() {
+    fn a_missing_ack_holds_its_space_only_for_a_moment() {
         let mut window = CatchUpWindow::new(1000);
         fill(&mut window, 0);
         window.wait(7);

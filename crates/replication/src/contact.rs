@@ -8,7 +8,7 @@ use raftsman_types::{MonotonicTime, PauseDetector};
 use crate::FollowerConfirmation;
 
 /// The most heartbeat answers that wait for their metadata. One arrives in each heartbeat interval.
-const WAITING_MAX: usize = 32;
+const MAX_WAITING: usize = 32;
 
 /// This broker's contact with the active controller, and what its leaders may conclude from it.
 ///
@@ -53,11 +53,11 @@ impl ControllerContact {
 
     /// Records the answer to a heartbeat that was *sent* at `sent`. The session starts then, not
     /// with the answer. `metadata_version` is what the controller had committed when it answered.
-    pub fn heartbeat_answered(&mut self, sent: MonotonicTime, metadata_version: u64) {
+    pub fn on_heartbeat_response(&mut self, sent: MonotonicTime, metadata_version: u64) {
         if metadata_version <= self.metadata_version {
             return self.count(sent);
         }
-        if self.waiting.len() == WAITING_MAX {
+        if self.waiting.len() == MAX_WAITING {
             self.waiting.pop_back();
         }
         self.waiting.push_back((metadata_version, sent));
@@ -157,24 +157,24 @@ mod tests {
     }
 
     #[test]
-    fn contact_lasts_for_one_session_after_sending_the_last_answered_heartbeat() {
+    fn contact_lasts_for_one_session_after_sending_the_last_acknowledged_heartbeat() {
         let mut contact = ControllerContact::new(at(100), SESSION);
         assert_eq!(contact.live_until(), at(1100));
         assert!(contact.is_live(at(1100)));
         assert!(!contact.is_live(at(1101)));
-        contact.heartbeat_answered(at(900), 0);
-        contact.heartbeat_answered(at(300), 0); // an old answer takes nothing back
+        contact.on_heartbeat_response(at(900), 0);
+        contact.on_heartbeat_response(at(300), 0); // an old answer takes nothing back
         assert!(contact.is_live(at(1900)));
         assert!(!contact.is_live(at(1901)));
     }
 
     #[test]
-    fn a_heartbeat_answer_counts_once_its_metadata_is_applied() {
+    fn a_heartbeat_response_counts_once_its_metadata_is_applied() {
         let mut contact = ControllerContact::new(at(0), SESSION);
         contact.metadata_applied(5);
-        contact.heartbeat_answered(at(500), 5);
-        contact.heartbeat_answered(at(700), 7);
-        contact.heartbeat_answered(at(900), 9);
+        contact.on_heartbeat_response(at(500), 5);
+        contact.on_heartbeat_response(at(700), 7);
+        contact.on_heartbeat_response(at(900), 9);
         assert_eq!(contact.live_until(), at(1500));
         contact.metadata_applied(8);
         assert_eq!(contact.live_until(), at(1700));
@@ -198,7 +198,7 @@ mod tests {
         }
         contact.depose();
         assert!(!contact.may_serve(at(10), FollowerConfirmation::NotNeeded));
-        contact.heartbeat_answered(at(20), 3);
+        contact.on_heartbeat_response(at(20), 3);
         assert!(!contact.may_serve(at(30), FollowerConfirmation::NotNeeded), "its metadata may still be old");
         contact.metadata_applied(3);
         assert!(contact.may_serve(at(30), FollowerConfirmation::Missing));
@@ -233,7 +233,7 @@ mod tests {
         assert!(contact.detect_pause(at(4500)));
         assert!(contact.is_listening(at(4999)));
         assert!(!contact.is_listening(at(5000)));
-        contact.heartbeat_answered(at(4510), 0);
+        contact.on_heartbeat_response(at(4510), 0);
         assert!(!contact.is_listening(at(4600)), "it is in contact again");
         assert!(contact.detect_pause(at(9000)));
         contact.depose();

@@ -41,7 +41,7 @@ pub enum FollowerEvent {
         last_epoch: LeaderEpoch,
     },
     /// The records of the last [`FollowerEffect::Append`] do not continue the log or are damaged.
-    AppendRefused,
+    AppendRejected,
     /// The disk is full: the records of the last [`FollowerEffect::Append`] do not fit, or a check
     /// has found no space.
     DiskFull,
@@ -73,7 +73,7 @@ pub enum FollowerEvent {
         own: Option<(LeaderEpoch, Offset)>,
     },
     /// The leader refuses the subscription.
-    Refused {
+    Rejected {
         subscription: u32,
         error: ErrorCode,
         log_start_offset: Offset,
@@ -105,7 +105,7 @@ pub enum FollowerEffect {
         log_start_offset: Offset,
     },
     /// Write the received records and report [`Appended`](FollowerEvent::Appended),
-    /// [`AppendRefused`](FollowerEvent::AppendRefused) or [`DiskFull`](FollowerEvent::DiskFull).
+    /// [`AppendRejected`](FollowerEvent::AppendRejected) or [`DiskFull`](FollowerEvent::DiskFull).
     Append,
     /// Truncate the log and its epochs at this offset, even if no record is removed, and report
     /// [`Truncated`](FollowerEvent::Truncated).
@@ -253,7 +253,7 @@ impl Follower {
             FollowerEvent::Appended { log_end_offset, last_epoch } => {
                 self.appended(log_end_offset, last_epoch, effects)
             }
-            FollowerEvent::AppendRefused => self.back_off(now),
+            FollowerEvent::AppendRejected => self.back_off(now),
             FollowerEvent::DiskFull => self.disk_full(now, effects),
             FollowerEvent::DiskHasSpace => {
                 if matches!(self.state, FollowerState::DiskFull(_)) {
@@ -280,9 +280,9 @@ impl Follower {
                     effects.push(FollowerEffect::Truncate { to });
                 }
             }
-            FollowerEvent::Refused { subscription, error, log_start_offset } => {
+            FollowerEvent::Rejected { subscription, error, log_start_offset } => {
                 if self.is_current(subscription) {
-                    self.refused(now, error, log_start_offset, effects);
+                    self.rejected(now, error, log_start_offset, effects);
                 }
             }
             FollowerEvent::Truncated { log, last_epoch, last_record_epoch } => {
@@ -410,7 +410,7 @@ impl Follower {
         }
     }
 
-    fn refused(
+    fn rejected(
         &mut self,
         now: MonotonicTime,
         error: ErrorCode,

@@ -46,7 +46,7 @@ pub use compaction_guard::CompactionGuard;
 pub use contact::ControllerContact;
 pub use follower::{Follower, FollowerEffect, FollowerEvent};
 pub use leader::{
-    FollowerConfirmation, FollowerTrouble, IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
+    FollowerConfirmation, FollowerTrouble, IsrProposal, IsrResponse, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
     LeadershipView, NotEnoughReplicas, ReplicaView, SubscribeRequest, SubscriptionKey,
 };
 pub use position::{Durability, LogPosition};

@@ -9,8 +9,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use raftsman_replication::{
-    Durability, Follower, FollowerEffect, FollowerEvent, IsrAnswer, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
-    LeadershipView, LogPosition, ReplicaView, SubscribeRequest, SubscriptionKey,
+    Durability, Follower, FollowerEffect, FollowerEvent, IsrResponse, Leader, LeaderEffect, LeaderEvent,
+    LeaderSettings, LeadershipView, LogPosition, ReplicaView, SubscribeRequest, SubscriptionKey,
 };
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, Offset, PartitionEpoch};
 
@@ -217,7 +217,7 @@ fn follower_state(follower: &Follower) -> String {
 
 fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
     let partition_epoch = PartitionEpoch(line.number_or("on", 0) as i32);
-    let answered = |answer| Some(LeaderEvent::IsrAnswered { partition_epoch, answer });
+    let responded = |response| Some(LeaderEvent::IsrResponse { partition_epoch, response });
     match line.verb {
         "append" => Some(LeaderEvent::Appended { log_end_offset: line.words[0].parse().expect("an offset") }),
         "flush" => Some(LeaderEvent::Flushed { flushed_offset: line.words[0].parse().expect("an offset") }),
@@ -247,10 +247,10 @@ fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
             log_start_offset: line.number_or("start", 0),
             epoch_end: line.epoch_end("known"),
         }),
-        "committed" => answered(IsrAnswer::Committed),
-        "refused" => answered(IsrAnswer::Refused(line.error())),
-        "not-taken" => answered(IsrAnswer::NotTaken),
-        "unknown" => answered(IsrAnswer::Unknown),
+        "committed" => responded(IsrResponse::Committed),
+        "refused" => responded(IsrResponse::Rejected(line.error())),
+        "not-taken" => responded(IsrResponse::NotTaken),
+        "unknown" => responded(IsrResponse::Unknown),
         "may-append?" | "needs-tick?" => None,
         other => panic!("{other} is no event of a leader"),
     }
@@ -274,7 +274,7 @@ fn follower_event(line: &Line<'_>) -> FollowerEvent {
             log_end_offset: line.number("end"),
             last_epoch: LeaderEpoch(line.number("epoch") as i32),
         },
-        "append-refused" => FollowerEvent::AppendRefused,
+        "append-refused" => FollowerEvent::AppendRejected,
         "disk-full" => FollowerEvent::DiskFull,
         "disk-has-space" => FollowerEvent::DiskHasSpace,
         "flush" => FollowerEvent::Flushed { flushed_offset: line.words[0].parse().expect("an offset") },
@@ -291,7 +291,7 @@ fn follower_event(line: &Line<'_>) -> FollowerEvent {
             FollowerEvent::Diverging { subscription, leader_end: line.number("end"), own: line.epoch_end("own") }
         }
         "refused" => {
-            FollowerEvent::Refused { subscription, error: line.error(), log_start_offset: line.number_or("start", 0) }
+            FollowerEvent::Rejected { subscription, error: line.error(), log_start_offset: line.number_or("start", 0) }
         }
         "truncated" => FollowerEvent::Truncated {
             log: line.log(),
@@ -309,7 +309,7 @@ fn show_leader(effect: &LeaderEffect) -> String {
         LeaderEffect::Diverge { key: k, epoch, end_offset } => {
             format!("diverge {} at the end of epoch {epoch}: {end_offset}", key(k))
         }
-        LeaderEffect::Refuse { key: k, error, log_start_offset } => {
+        LeaderEffect::Reject { key: k, error, log_start_offset } => {
             format!("refuse {} {} (log starts at {log_start_offset})", key(k), error.name())
         }
         LeaderEffect::Forget { key: k } => format!("forget {}", key(k)),

@@ -92,7 +92,7 @@ impl<S> Authorized<S> {
             })
         };
         match check() {
-            Some(refusal) => Err(refusal),
+            Some(rejection) => Err(rejection),
             None => Ok(is_revocable.then(|| Arc::new(check) as Check)),
         }
     }
@@ -197,9 +197,9 @@ mod tests {
     }
 
     #[test]
-    fn denied_and_unnamed_callers_and_unknown_methods_are_refused() {
+    fn denied_and_unnamed_callers_and_unknown_methods_are_rejected() {
         let service = Authorized::new((), Authorizer::standard(AuthorizerSettings::default()), || denying("alice"));
-        let refusal = |path: &str, user: Option<&str>| {
+        let rejection = |path: &str, user: Option<&str>| {
             let mut request = Request::post(path).body(()).unwrap();
             if let Some(user) = user {
                 request.extensions_mut().insert(Caller::of(Principal::User(user.into())));
@@ -207,10 +207,10 @@ mod tests {
             service.admit(&request).err().map(|status| status.code())
         };
         for (path, _) in METHODS {
-            assert_eq!(refusal(path, Some("alice")), Some(Code::PermissionDenied), "{path}");
-            assert_eq!(refusal(path, None), Some(Code::Unauthenticated), "{path}");
-            assert_eq!(refusal(path, Some("bob")), None, "{path}");
+            assert_eq!(rejection(path, Some("alice")), Some(Code::PermissionDenied), "{path}");
+            assert_eq!(rejection(path, None), Some(Code::Unauthenticated), "{path}");
+            assert_eq!(rejection(path, Some("bob")), None, "{path}");
         }
-        assert_eq!(refusal("/raftsman.raft.v1.Raft/Later", Some("bob")), Some(Code::Unimplemented));
+        assert_eq!(rejection("/raftsman.raft.v1.Raft/Later", Some("bob")), Some(Code::Unimplemented));
     }
 }

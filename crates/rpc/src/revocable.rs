@@ -39,14 +39,14 @@ impl hyper::body::Body for Revocable {
         let Some(body) = &mut self.body else { return Poll::Ready(None) };
         let frame = ready!(Pin::new(body).poll_frame(cx));
         let has_data = matches!(&frame, Some(Ok(frame)) if frame.is_data());
-        let Some(refusal) = has_data.then(&*self.check).flatten() else { return Poll::Ready(frame) };
+        let Some(rejection) = has_data.then(&*self.check).flatten() else { return Poll::Ready(frame) };
         self.body = None;
         if !self.is_response {
-            return Poll::Ready(Some(Err(refusal)));
+            return Poll::Ready(Some(Err(rejection)));
         }
         // An error would only reset the stream. Trailers tell the peer why.
         let mut trailers = HeaderMap::new();
-        Poll::Ready(Some(refusal.add_header(&mut trailers).map(|()| Frame::trailers(trailers))))
+        Poll::Ready(Some(rejection.add_header(&mut trailers).map(|()| Frame::trailers(trailers))))
     }
 
     fn is_end_stream(&self) -> bool {

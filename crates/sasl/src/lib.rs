@@ -1,7 +1,7 @@
 //! SASL authentication mechanisms for clients and servers, as state machines without I/O: the
 //! caller supplies each message, the time and randomness.
 //!
-//! A [`ServerLogin`] checks one client against a listener's [`Verifier`]. A [`ClientLogin`] is its
+//! A [`ServerAuthenticator`] checks one client against a listener's [`Verifier`]. A [`ClientAuthenticator`] is its
 //! counterpart. Reading order: `outcome`, `server`, `client`, then `plain`, `scram` and `oauth`.
 
 mod client;
@@ -17,14 +17,14 @@ mod server;
 mod tests;
 mod token_key;
 
-pub use client::{ClientLogin, LoginError};
+pub use client::{AuthenticationError, ClientAuthenticator};
 pub use credentials::{Credentials, TokenCredential};
 pub use initial_users::InitialUser;
 pub use mechanism::Mechanism;
 pub use oauth::{AccessToken, Extensions, KeySet, TokenRequest, TokenRules, Trust, UnsecuredClaims};
-pub use outcome::{Identity, Refusal};
+pub use outcome::{Identity, Rejection};
 pub use scram::{
     SCRAM_ITERATIONS, ScramAccount, ScramUsers, new_salt, salt_password, scram_credential, token_hmac, token_password,
 };
-pub use server::{AuthContext, ServerLogin, ServerStep, Verifier};
+pub use server::{AuthContext, ServerAuthenticator, ServerStep, Verifier};
 pub use token_key::{TokenKey, token_digest};

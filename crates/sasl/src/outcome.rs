@@ -20,7 +20,7 @@ impl Identity {
 
 /// Why a login has failed. No field holds a secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refusal {
+pub struct Rejection {
     /// For the client, which otherwise only learns that its credentials are invalid. It never says
     /// whether a user exists.
     pub message: Option<&'static str>,
@@ -30,20 +30,20 @@ pub struct Refusal {
     pub name: Option<String>,
 }
 
-impl Refusal {
+impl Rejection {
     pub(crate) const OTHER_AUTHORIZATION_ID: &str =
         "Authentication failed: Client requested an authorization id that is different from username";
 
-    pub(crate) fn because(reason: impl Into<String>) -> Refusal {
-        Refusal { message: None, reason: reason.into(), name: None }
+    pub(crate) fn because(reason: impl Into<String>) -> Rejection {
+        Rejection { message: None, reason: reason.into(), name: None }
     }
 
     /// A refusal whose reason the client may know.
-    pub(crate) fn saying(message: &'static str) -> Refusal {
-        Refusal { message: Some(message), ..Refusal::because(message) }
+    pub(crate) fn saying(message: &'static str) -> Rejection {
+        Rejection { message: Some(message), ..Rejection::because(message) }
     }
 
-    pub(crate) fn of(self, name: &str) -> Refusal {
-        Refusal { name: Some(name.to_owned()), ..self }
+    pub(crate) fn of(self, name: &str) -> Rejection {
+        Rejection { name: Some(name.to_owned()), ..self }
     }
 }

@@ -5,7 +5,7 @@ use raftsman_types::{ScramMechanism, WallTime};
 use crate::credentials::Credentials;
 use crate::mechanism::Mechanism;
 use crate::oauth::{self, KeySet, TokenRules};
-use crate::outcome::{Identity, Refusal};
+use crate::outcome::{Identity, Rejection};
 use crate::plain;
 use crate::scram::{Challenge, ScramUsers, new_nonce};
 
@@ -45,7 +45,7 @@ impl Verifier {
 }
 
 /// The server's side of one login.
-pub struct ServerLogin(Awaited);
+pub struct ServerAuthenticator(Awaited);
 
 enum Awaited {
     Password,
@@ -56,22 +56,22 @@ enum Awaited {
 
 pub enum ServerStep {
     /// Send the message, and pass the answer to the next step.
-    Challenge(Vec<u8>, ServerLogin),
+    Challenge(Vec<u8>, ServerAuthenticator),
     /// Send the message, which may be empty.
     Accepted(Vec<u8>, Identity),
-    Refused(Refusal),
+    Rejected(Rejection),
     /// RFC 7628 reports a bad token in a challenge, which is the refusal's message. The login fails
     /// whatever the client answers.
     BadToken {
-        refusal: Refusal,
+        rejection: Rejection,
         /// Whether newer keys of the provider might change the result.
         is_key_unknown: bool,
     },
 }
 
-impl ServerLogin {
-    pub fn new(mechanism: Mechanism) -> ServerLogin {
-        ServerLogin(match mechanism {
+impl ServerAuthenticator {
+    pub fn new(mechanism: Mechanism) -> ServerAuthenticator {
+        ServerAuthenticator(match mechanism {
             Mechanism::Plain => Awaited::Password,
             Mechanism::Scram(variant) => Awaited::ScramName(variant),
             Mechanism::OauthBearer => Awaited::Token,
@@ -92,30 +92,30 @@ impl ServerLogin {
             }
             Awaited::ScramName(variant) => {
                 let challenged = verifier.scram.challenge(variant, message, context.credentials, &new_nonce(random));
-                challenged.map(|(challenge, answer)| {
-                    ServerStep::Challenge(answer, ServerLogin(Awaited::ScramProof(Box::new(challenge))))
+                challenged.map(|(challenge, response)| {
+                    ServerStep::Challenge(response, ServerAuthenticator(Awaited::ScramProof(Box::new(challenge))))
                 })
             }
             Awaited::ScramProof(challenge) => {
                 let verified = verifier.scram.verify(&challenge, message, context.credentials, context.now);
-                verified.map(|(identity, answer)| ServerStep::Accepted(answer, identity))
+                verified.map(|(identity, response)| ServerStep::Accepted(response, identity))
             }
             Awaited::Token => check_token(message, verifier, context),
         };
-        step.unwrap_or_else(ServerStep::Refused)
+        step.unwrap_or_else(ServerStep::Rejected)
     }
 }
 
-fn check_token(message: &[u8], verifier: &Verifier, context: AuthContext<'_>) -> Result<ServerStep, Refusal> {
+fn check_token(message: &[u8], verifier: &Verifier, context: AuthContext<'_>) -> Result<ServerStep, Rejection> {
     let rules =
-        verifier.tokens.as_ref().ok_or_else(|| Refusal::because("the listener does not accept OAuth tokens"))?;
+        verifier.tokens.as_ref().ok_or_else(|| Rejection::because("the listener does not accept OAuth tokens"))?;
     let (authorization_id, token) =
-        oauth::read_message(message).ok_or_else(|| Refusal::because("the OAUTHBEARER message is malformed"))?;
+        oauth::read_message(message).ok_or_else(|| Rejection::because("the OAUTHBEARER message is malformed"))?;
     match rules.check(token, context.keys, context.now) {
         Ok(identity) if authorization_id.is_empty() || authorization_id == *identity.name => {
             Ok(ServerStep::Accepted(Vec::new(), identity))
         }
-        Ok(identity) => Err(Refusal::saying(Refusal::OTHER_AUTHORIZATION_ID).of(&identity.name)),
-        Err(bad) => Ok(ServerStep::BadToken { is_key_unknown: bad.is_key_unknown, refusal: bad.refusal }),
+        Ok(identity) => Err(Rejection::saying(Rejection::OTHER_AUTHORIZATION_ID).of(&identity.name)),
+        Err(bad) => Ok(ServerStep::BadToken { is_key_unknown: bad.is_key_unknown, rejection: bad.rejection }),
     }
 }

@@ -40,7 +40,7 @@ impl<K: Ord + Clone, V: Clone> Cache<K, V> {
 
     /// An entry that exceeds the budget is kept alone, until the next insertion.
     pub fn insert(&self, key: K, value: V, bytes: usize) {
-        self.make_room(bytes);
+        self.make_space(bytes);
         let state = &mut *self.lock();
         state.entries.entry(key).or_insert_with(|| {
             state.bytes += bytes;
@@ -48,7 +48,7 @@ impl<K: Ord + Clone, V: Clone> Cache<K, V> {
         });
     }
 
-    pub fn make_room(&self, bytes: usize) {
+    pub fn make_space(&self, bytes: usize) {
         // Declared before the lock, so that the entries are freed after its release.
         let mut evicted = Vec::new();
         let state = &mut *self.lock();

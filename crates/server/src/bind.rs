@@ -18,7 +18,7 @@ pub enum BindError {
     #[error(
         "listener {listener} cannot be opened: {error}; its host must be a name or address of this machine, or empty for all"
     )]
-    Refused { listener: Endpoint, error: io::Error },
+    Rejected { listener: Endpoint, error: io::Error },
     #[error(
         "listener {listener} cannot be opened: {error}. It is not in listeners, so the node uses the address at which \
          other nodes expect it. If that is not an address of this machine, set listeners={with_wildcard}, and restrict \
@@ -51,8 +51,8 @@ pub fn bind(listeners: &ListenerMap, listener: &Endpoint) -> Result<ListeningSoc
             };
             ("its host resolves to loopback".to_owned(), fallback)
         }
-        (Err(BindError::Refused { error, .. }), Some(fallback)) => (error.to_string(), fallback),
-        (Err(BindError::Refused { listener, error }), None) => {
+        (Err(BindError::Rejected { error, .. }), Some(fallback)) => (error.to_string(), fallback),
+        (Err(BindError::Rejected { listener, error }), None) => {
             return Err(BindError::NotOwnAddress { listener, error, with_wildcard: with_wildcard() });
         }
         (bound, _) => return bound,
@@ -84,7 +84,7 @@ fn bind_endpoint(listener: &Endpoint, is_ipv4_only: bool) -> Result<ListeningSoc
     };
     bound.map_err(|error| match error.kind() {
         io::ErrorKind::AddrInUse => BindError::InUse { listener: listener.clone(), port: listener.port },
-        _ => BindError::Refused { listener: listener.clone(), error },
+        _ => BindError::Rejected { listener: listener.clone(), error },
     })
 }
 
@@ -142,9 +142,9 @@ mod tests {
     }
 
     #[test]
-    fn a_host_of_another_machine_is_refused() {
+    fn a_host_of_another_machine_is_rejected() {
         let error = bind_text("PLAINTEXT://192.0.2.1:0").unwrap_err();
-        assert!(matches!(error, BindError::Refused { .. }), "{error}");
+        assert!(matches!(error, BindError::Rejected { .. }), "{error}");
     }
 
     #[test]

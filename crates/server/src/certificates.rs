@@ -43,7 +43,7 @@ impl Certificates {
     /// Reads the files of one of this node's listeners.
     pub fn serve(&mut self, config: &ServerConfig, name: &str) -> Result<Arc<ServerTls>, ConfigError> {
         let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
-        let tls = ServerTls::new(&format!("listener {name}"), settings.clone()).map_err(|why| refused(name, why))?;
+        let tls = ServerTls::new(&format!("listener {name}"), settings.clone()).map_err(|why| rejected(name, why))?;
         tls.set_current(settings.client_auth() == ClientAuth::None);
         let (tls, hosts) = (Arc::new(tls), config.host_of(name).map(str::to_owned).into_iter().collect());
         self.uses.push(Use { listener: name.to_owned(), settings, side: Side::Server(tls.clone(), hosts) });
@@ -54,7 +54,7 @@ impl Certificates {
     pub fn dial(&mut self, config: &ServerConfig, name: &str) -> Result<Arc<ClientTls>, ConfigError> {
         let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
         let tls = ClientTls::new(&format!("connections to listener {name}"), settings.clone());
-        let tls = Arc::new(tls.map_err(|why| refused(name, why))?);
+        let tls = Arc::new(tls.map_err(|why| rejected(name, why))?);
         self.uses.push(Use { listener: name.to_owned(), settings, side: Side::Client(tls.clone()) });
         Ok(tls)
     }
@@ -211,7 +211,7 @@ impl Use {
             Side::Server(tls, _) => tls.check_replacement(&settings),
             Side::Client(tls) => tls.check_replacement(&settings),
         };
-        checked.map_err(|why| refused(&self.listener, why))
+        checked.map_err(|why| rejected(&self.listener, why))
     }
 
     /// Reloads what has changed. A new certificate is warned of even if no warning is due.
@@ -252,6 +252,6 @@ impl Stores for ServedStores {
     }
 }
 
-fn refused(listener: &str, why: impl fmt::Display) -> ConfigError {
+fn rejected(listener: &str, why: impl fmt::Display) -> ConfigError {
     ConfigError::Contradiction(format!("listener {listener}: {why}"))
 }

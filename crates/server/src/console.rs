@@ -38,7 +38,7 @@ fn try_start(
         bootstrap: own_address(broker)?,
         security: state.config.inter_broker_security.clone(),
         may_write: console.may_write,
-        needs_login: console.needs_login,
+        needs_authentication: console.needs_authentication,
         host_names: console.host_names.iter().chain([&console.host]).cloned().collect(),
     };
     HttpThread::console(socket, state, options).map(Some).map_err(|error| error.to_string())

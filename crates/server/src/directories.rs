@@ -7,7 +7,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raftsman_controller::METADATA_FOLDERS;
+use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
 use raftsman_log::fs::{BoundedFs, FileSystem, IsolatedFs, RealFs};
 use raftsman_log::{LogError, OpenFiles};
@@ -28,7 +28,7 @@ pub enum DirectoriesError {
         "{reason}, so the owner of this directory is unknown: restore the file from a backup, or move the directory's content \
          away to start it empty"
     )]
-    Damaged {
+    Corrupt {
         /// Names the file and what is wrong with it.
         reason: LogError,
     },
@@ -94,7 +94,7 @@ impl DirectoriesError {
     fn is_failure(&self) -> bool {
         match self {
             DirectoriesError::Unusable { .. }
-            | DirectoriesError::Damaged { .. }
+            | DirectoriesError::Corrupt { .. }
             | DirectoriesError::Restorable { .. }
             | DirectoriesError::Unclaimed { .. } => true,
             DirectoriesError::Locked { .. }
@@ -180,7 +180,7 @@ impl Directories {
     ) -> Result<(LogDirectory, MetaProperties), DirectoriesError> {
         let unusable = |error| match error {
             DirectoryError::InUse { path } => DirectoriesError::Locked { path },
-            DirectoryError::Log(reason @ LogError::MalformedFile { .. }) => DirectoriesError::Damaged { reason },
+            DirectoryError::Log(reason @ LogError::MalformedFile { .. }) => DirectoriesError::Corrupt { reason },
             error => DirectoriesError::Unusable { path: path.to_owned(), error },
         };
         let directory = LogDirectory::open(Arc::new(fs), path).map_err(unusable)?;
@@ -348,7 +348,7 @@ fn check_empty(path: &Path, any_partition: Option<&str>) -> Result<(), Directori
 /// Rejects a metadata directory without a metadata log if a log directory has one, as after reordering
 /// `log.dirs`. That log is not used automatically, because it may be an outdated copy.
 pub(crate) fn check_metadata_location(log_dirs: &[PathBuf], configured: &Path) -> Result<(), DirectoriesError> {
-    let has_log = |path: &Path| path.join(METADATA_DIRECTORY).join(METADATA_FOLDERS[0]).try_exists().ok();
+    let has_log = |path: &Path| path.join(METADATA_DIRECTORY).join(METADATA_DIRECTORIES[0]).try_exists().ok();
     match log_dirs.iter().find(|path| has_log(path) == Some(true)) {
         Some(found) if has_log(configured) == Some(false) => {
             Err(DirectoriesError::MetadataElsewhere { found: found.clone(), configured: configured.to_owned() })

@@ -41,7 +41,7 @@ fn empty_directories_are_formatted_once() {
 }
 
 #[test]
-fn another_nodes_directory_is_refused() {
+fn another_nodes_directory_is_rejected() {
     let (_root, paths) = two();
     Directories::prepare(&paths, None, 7, counting()).unwrap();
     let error = Directories::prepare(&paths, None, 8, counting()).unwrap_err().to_string();
@@ -49,7 +49,7 @@ fn another_nodes_directory_is_refused() {
 }
 
 #[test]
-fn directories_of_two_clusters_are_refused() {
+fn directories_of_two_clusters_are_rejected() {
     let (_root, paths) = two();
     for (path, id) in paths.iter().zip(["one", "two"]) {
         Directories::prepare(std::slice::from_ref(path), None, 7, || [id.len() as u8 + id.as_bytes()[0]; 16])
@@ -62,7 +62,7 @@ fn directories_of_two_clusters_are_refused() {
 }
 
 #[test]
-fn a_copied_directory_is_refused() {
+fn a_copied_directory_is_rejected() {
     let (_root, paths) = two();
     Directories::prepare(&paths, None, 7, || [5; 16]).unwrap();
     let error = Directories::prepare(&paths, None, 7, counting()).map(|_| ()).unwrap_err().to_string();
@@ -104,7 +104,7 @@ fn replicas_and_meta_properties_are_evidence_of_an_earlier_cluster() {
 }
 
 #[test]
-fn the_error_for_a_damaged_meta_properties_names_the_file_and_the_damage() {
+fn the_error_for_a_corrupt_meta_properties_names_the_file_and_the_corruption() {
     let (_root, paths) = two();
     Directories::prepare(&paths, None, 7, counting()).unwrap();
     fs::write(paths[1].join("meta.properties"), "version=1\nnode.").unwrap();
@@ -163,21 +163,21 @@ fn a_directory_that_kafka_formatted_keeps_its_ids() {
 fn a_directory_stays_locked_until_it_is_dropped_even_after_the_broker_took_it() {
     let (_root, paths) = two();
     let mut held = Directories::prepare(&paths, None, 7, counting()).unwrap();
-    let refused = || {
+    let rejected = || {
         let error = Directories::prepare(&paths, None, 7, counting()).map(|_| ()).unwrap_err();
         assert!(matches!(error, DirectoriesError::Locked { .. }), "{error}");
     };
-    refused();
+    rejected();
     let taken = held.take_locked(&paths[..1]);
     assert_eq!(taken.iter().map(LogDirectory::path).collect::<Vec<_>>(), [&paths[0]]);
     drop(held);
-    refused();
+    rejected();
     drop(taken);
     Directories::prepare(&paths, None, 7, counting()).unwrap();
 }
 
 #[test]
-fn a_path_where_no_directory_can_be_created_is_refused() {
+fn a_path_where_no_directory_can_be_created_is_rejected() {
     let root = tempfile::tempdir().unwrap();
     fs::write(root.path().join("file"), "").unwrap();
     let error = Directories::prepare(&[root.path().join("file/data")], None, 7, counting()).unwrap_err().to_string();
@@ -250,7 +250,7 @@ fn a_directory_with_unknown_owner_counts_as_failed_but_that_of_another_node_stop
 }
 
 #[test]
-fn a_dangling_metadata_link_and_a_replica_with_two_names_are_refused() {
+fn a_dangling_metadata_link_and_a_replica_with_two_names_are_rejected() {
     let (_root, paths) = two();
     let prepare = || Directories::prepare(&paths, Some(&paths[0]), 7, counting());
     prepare().unwrap();

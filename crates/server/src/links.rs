@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftsman_controller::METADATA_FOLDERS;
+use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_log::fs::DanglingLink;
 
 use crate::wiring::METADATA_DIRECTORY;
@@ -25,9 +25,9 @@ pub(crate) fn check<'a>(
     log_dirs: impl Iterator<Item = &'a Path>,
     metadata_log_dir: Option<&Path>,
 ) -> Result<(), LinkError> {
-    if let Some(folder) = metadata_log_dir.map(|path| path.join(METADATA_DIRECTORY)) {
-        let folders = METADATA_FOLDERS.map(|name| folder.join(name));
-        let mut paths = folders.iter().flat_map(|folder| entries(folder)).chain(folders.clone());
+    if let Some(directory) = metadata_log_dir.map(|path| path.join(METADATA_DIRECTORY)) {
+        let directories = METADATA_DIRECTORIES.map(|name| directory.join(name));
+        let mut paths = directories.iter().flat_map(|directory| entries(directory)).chain(directories.clone());
         if let Some(link) = paths.find_map(|path| DanglingLink::on(&path)) {
             return Err(LinkError::Metadata(link));
         }
@@ -46,8 +46,8 @@ pub(crate) fn check<'a>(
     Ok(())
 }
 
-fn entries(folder: &Path) -> Vec<PathBuf> {
-    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+fn entries(directory: &Path) -> Vec<PathBuf> {
+    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }
 
 /// Whether this is the name of a current, future or deleted replica.

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::net::{IpAddr, ToSocketAddrs};
 use std::time::Duration;
 
-use raftsman_broker::config::{BROKERS_ROOM, MAX_CONNECTIONS, NetworkConfig};
+use raftsman_broker::config::{MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
 use raftsman_config::{ConfigError, Settings};
 use raftsman_controller::ListenerLimits;
 use raftsman_net::LimitsOfListener;
@@ -19,10 +19,10 @@ use crate::memory::{budgets, memory_limit};
 use crate::platform;
 
 /// The lowest number of segment files to keep open, even if the process may open only a few files.
-const OPEN_LOG_FILES_MIN: usize = 16;
+const MIN_OPEN_LOG_FILES: usize = 16;
 
 /// With a lower limit of open files, a combined node has too few controller connections for its own broker.
-const OPEN_FILES_MIN: usize = 72;
+const MIN_OPEN_FILES: usize = 72;
 /// With a lower limit of open files, a node warns at startup.
 const OPEN_FILES_LOW: usize = 1024;
 
@@ -62,7 +62,7 @@ pub(crate) fn raise_open_files() {
 pub(crate) fn check_open_files(is_combined: bool) -> Result<(), ConfigError> {
     let limit = Machine::detect().open_files;
     let remedy = format!("raise it to at least {OPEN_FILES_LOW} (ulimit -n, or LimitNOFILE with systemd)");
-    if is_combined && limit < OPEN_FILES_MIN {
+    if is_combined && limit < MIN_OPEN_FILES {
         return Err(ConfigError::Contradiction(format!(
             "the limit of {limit} open files is too low to start: {remedy}"
         )));
@@ -93,7 +93,7 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
         socket_request_max_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
         queued_max_bytes: budgets(settings, machine.memory_bytes)?.requests,
         max_connections,
-        brokers_room: BROKERS_ROOM.min((machine.open_files / 16).max(1)),
+        reserved_for_brokers: RESERVED_FOR_BROKERS.min((machine.open_files / 16).max(1)),
         max_connections_per_ip: match settings.is_given(node::MAX_CONNECTIONS_PER_IP) {
             true => settings.number(node::MAX_CONNECTIONS_PER_IP)?,
             // Keeps a single address from using up all connections.
@@ -116,7 +116,7 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
 pub(crate) fn replica_fetchers(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
     let given: usize = settings.number(node::NUM_REPLICA_FETCHERS)?;
     Ok(if settings.is_given(node::NUM_REPLICA_FETCHERS) {
-        given.min(node::REPLICA_FETCHERS_MAX)
+        given.min(node::MAX_REPLICA_FETCHERS)
     } else {
         (machine.cores / 4).clamp(1, 8)
     })
@@ -157,7 +157,7 @@ fn limits_of_listeners(settings: &Settings) -> Result<HashMap<String, LimitsOfLi
 /// What connections and segments leave is for indexes and checkpoints, which are open only for a
 /// moment, for connections to other nodes, and for everything else.
 pub(crate) fn open_log_files(machine: Machine) -> usize {
-    (machine.open_files / 8).max(OPEN_LOG_FILES_MIN)
+    (machine.open_files / 8).max(MIN_OPEN_LOG_FILES)
 }
 
 /// The limits of the controller listener. They are higher on a node without a broker, which needs
@@ -173,16 +173,16 @@ pub(crate) fn controller_listener(machine: Machine, with_broker: bool) -> Listen
 /// Parses the `host:count` entries. A host name stands for all addresses that it resolves to.
 fn overrides(settings: &Settings) -> Result<HashMap<IpAddr, usize>, ConfigError> {
     let key = node::MAX_CONNECTIONS_PER_IP_OVERRIDES;
-    let refuse = |entry: &str| settings.refuse(key, format!("host:count, as in 127.0.0.1:200, not {entry}"));
+    let reject = |entry: &str| settings.reject(key, format!("host:count, as in 127.0.0.1:200, not {entry}"));
     let mut limits = HashMap::new();
     for entry in settings.list(key) {
-        let (host, count) = entry.rsplit_once(':').ok_or_else(|| refuse(entry))?;
-        let count: i32 = count.trim().parse().map_err(|_| refuse(entry))?;
-        let count = usize::try_from(count).map_err(|_| refuse(entry))?;
+        let (host, count) = entry.rsplit_once(':').ok_or_else(|| reject(entry))?;
+        let count: i32 = count.trim().parse().map_err(|_| reject(entry))?;
+        let count = usize::try_from(count).map_err(|_| reject(entry))?;
         let host = host.trim().trim_start_matches('[').trim_end_matches(']');
         let addresses = (host, 0)
             .to_socket_addrs()
-            .map_err(|error| settings.refuse(key, format!("hosts that are known; {host} is not: {error}")))?;
+            .map_err(|error| settings.reject(key, format!("hosts that are known; {host} is not: {error}")))?;
         limits.extend(addresses.map(|address| (address.ip().to_canonical(), count)));
     }
     Ok(limits)
@@ -223,11 +223,11 @@ mod tests {
         let beside_a_broker = |machine| controller_listener(machine, true).max_connections;
         assert_eq!((beside_a_broker(SMALL), alone(SMALL)), (32, 128));
         assert_eq!((beside_a_broker(LARGE), alone(LARGE)), (4096, 4096));
-        assert_eq!(with(&[], LARGE).unwrap().brokers_room, 512);
+        assert_eq!(with(&[], LARGE).unwrap().reserved_for_brokers, 512);
         for open_files in [256, 1024, 4096, 65_536] {
             let machine = Machine { open_files, ..SMALL };
             let network = with(&[("max.connections", "2147483647")], machine).unwrap();
-            let sockets = network.max_connections + network.brokers_room + beside_a_broker(machine);
+            let sockets = network.max_connections + network.reserved_for_brokers + beside_a_broker(machine);
             let taken = sockets + open_log_files(machine);
             assert!(taken <= open_files - open_files / 8, "{taken} of {open_files}");
         }
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn limits_for_single_addresses_are_parsed_and_malformed_ones_refused() {
+    fn limits_for_single_addresses_are_parsed_and_malformed_ones_rejected() {
         let key = "max.connections.per.ip.overrides";
         let limits = with(&[(key, "127.0.0.1:200, localhost:5,[::1]:7")], LARGE).unwrap();
         let of = |address: &str| limits.max_connections_per_ip_overrides.get(&address.parse().unwrap()).copied();

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_config::{
-    CONSOLE, ConfigError, HEALTH, NodeTraffic, PROXY, REGISTRY, ServerConfig, is_https, login, sasl_server,
+    CONSOLE, ConfigError, HEALTH, NodeTraffic, PROXY, REGISTRY, ServerConfig, auth, is_https, sasl_server,
     with_own_users,
 };
 use raftsman_metadata::Authorizer;
 use raftsman_net::SecurityProtocol;
-use raftsman_net::{ListenerSecurity, Login, PreviousProtocol, Security, ServerTls};
+use raftsman_net::{ListenerSecurity, PreviousProtocol, SaslCredentials, Security, ServerTls};
 use raftsman_settings::node;
 use raftsman_types::Principal;
 
@@ -40,7 +40,7 @@ impl NodeSecurity {
         let (settings, map) = (&config.settings, &config.listeners);
         if settings.is_given(node::FIXED_PRINCIPAL) {
             return Err(
-                settings.refuse(node::FIXED_PRINCIPAL, "it for one listener: listener.name.NAME.fixed.principal")
+                settings.reject(node::FIXED_PRINCIPAL, "it for one listener: listener.name.NAME.fixed.principal")
             );
         }
         let mut security = NodeSecurity {
@@ -55,11 +55,11 @@ impl NodeSecurity {
             certificates: Certificates::default(),
         };
         let mut own = Vec::new();
-        let (to_controllers, login) = security.dial(config, &map.of_controllers, NodeTraffic::Controller)?;
+        let (to_controllers, auth) = security.dial(config, &map.of_controllers, NodeTraffic::Controller)?;
         security.to_controllers = to_controllers;
         if config.roles.controller {
-            security.listen(config, &map.of_controllers, login.as_ref())?;
-            own.extend(security.own_principals(config, &map.of_controllers, login.as_ref()));
+            security.listen(config, &map.of_controllers, auth.as_ref())?;
+            own.extend(security.own_principals(config, &map.of_controllers, auth.as_ref()));
         }
         for (listener, _) in &map.secondary_controllers {
             security.listen_secondary(config, &listener.name);
@@ -67,16 +67,16 @@ impl NodeSecurity {
         let is_single = config.roles.broker && config.roles.controller && config.controller_endpoints().len() == 1;
         let traffic = if is_single { NodeTraffic::SingleNode } else { NodeTraffic::InterBroker };
         match security.dial(config, &map.inter_broker, traffic) {
-            Ok((to_brokers, login)) => {
+            Ok((to_brokers, auth)) => {
                 security.to_brokers = to_brokers;
                 for listener in &map.broker {
                     security.listen(
                         config,
                         &listener.name,
-                        login.as_ref().filter(|_| listener.name == map.inter_broker),
+                        auth.as_ref().filter(|_| listener.name == map.inter_broker),
                     )?;
                 }
-                own.extend(security.own_principals(config, &map.inter_broker, login.as_ref()));
+                own.extend(security.own_principals(config, &map.inter_broker, auth.as_ref()));
             }
             // A controller connects to brokers only for that, and Kafka's need no settings for it.
             Err(error) if !config.roles.broker => {
@@ -109,26 +109,26 @@ impl NodeSecurity {
         config: &ServerConfig,
         name: &str,
         traffic: NodeTraffic,
-    ) -> Result<(Security, Option<Login>), ConfigError> {
+    ) -> Result<(Security, Option<SaslCredentials>), ConfigError> {
         let protocols = &config.listeners.protocols;
         let protocol = protocols.of(name).unwrap_or(SecurityProtocol::Plaintext);
-        let login = protocol.has_sasl().then(|| login(&config.settings, name, traffic)).transpose()?;
+        let auth = protocol.has_sasl().then(|| auth(&config.settings, name, traffic)).transpose()?;
         let tls = protocol.has_tls().then(|| self.certificates.dial(config, name)).transpose()?;
         let security = match protocols.previous(name).filter(|_| protocols.dials_previous) {
-            None => Security::new(tls, login.clone()),
+            None => Security::new(tls, auth.clone()),
             Some(PreviousProtocol::Plaintext) => Security::Plaintext,
-            Some(PreviousProtocol::SaslPlaintext) => Security::new(None, login.clone()),
+            Some(PreviousProtocol::SaslPlaintext) => Security::new(None, auth.clone()),
         };
-        Ok((security, login))
+        Ok((security, auth))
     }
 
-    fn listen(&mut self, config: &ServerConfig, name: &str, own: Option<&Login>) -> Result<(), ConfigError> {
+    fn listen(&mut self, config: &ServerConfig, name: &str, own: Option<&SaslCredentials>) -> Result<(), ConfigError> {
         let (settings, protocols) = (&config.settings, &config.listeners.protocols);
         let protocol = protocols.require(settings, name)?;
         let key = node::FIXED_PRINCIPAL.of_listener(name);
         let principal = settings.text(&key).map(|text| match text.strip_prefix("User:") {
             Some(user) if !user.is_empty() => Ok(Principal::User(user.into())),
-            _ => Err(settings.refuse(&key, "a principal, as in User:alice")),
+            _ => Err(settings.reject(&key, "a principal, as in User:alice")),
         });
         let security = ListenerSecurity {
             tls: protocol.has_tls().then(|| self.certificates.serve(config, name)).transpose()?,
@@ -158,9 +158,14 @@ impl NodeSecurity {
 
     /// The principals that a listener of this node sees when a node with the same settings connects,
     /// each with the listener's name.
-    fn own_principals(&self, config: &ServerConfig, name: &str, login: Option<&Login>) -> Vec<(String, Principal)> {
+    fn own_principals(
+        &self,
+        config: &ServerConfig,
+        name: &str,
+        auth: Option<&SaslCredentials>,
+    ) -> Vec<(String, Principal)> {
         let Some(listener) = self.listeners.get(name) else { return Vec::new() };
-        let user = login.map_or_else(|| self.certificates.own_user(name).map(Arc::from), Login::user_name);
+        let user = auth.map_or_else(|| self.certificates.own_user(name).map(Arc::from), SaslCredentials::user_name);
         let is_open = listener.previous == Some(PreviousProtocol::Plaintext);
         let has_no_user = user.is_none() || (is_open && config.listeners.protocols.dials_previous);
         let principals = has_no_user.then(|| listener.default_principal()).into_iter().chain(user.map(Principal::User));

@@ -40,7 +40,7 @@ fn super_users_are_separated_by_semicolons_and_anonymous_is_never_a_nodes_own_us
 }
 
 #[test]
-fn nodes_without_a_login_start_if_everybody_may_use_what_has_no_acl() {
+fn nodes_without_an_authentication_start_if_everybody_may_use_what_has_no_acl() {
     let (config, _) = load(&format!("{STANDARD}\nallow.everyone.if.no.acl.found=true"), &[]).unwrap();
     let authorizer = NodeSecurity::load(&config).unwrap().authorizer;
     let settings = authorizer.settings().unwrap();

@@ -72,18 +72,18 @@ mod tests {
         let acceptor = Acceptor::new("TEST".into(), listener).unwrap();
         tokio::spawn(serve_http(acceptor, Router::new().route("/", get(broken)), limits));
         stream.write_all(b"GET / HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n").await.unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.unwrap();
-        eprintln!("counted {}: {}", contained(), answer.lines().next().unwrap());
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.unwrap();
+        eprintln!("counted {}: {}", contained(), response.lines().next().unwrap());
         let _failed = tokio::spawn(async { panic!("in a task") }).await;
         eprintln!("survived");
     }
 
     #[test]
     fn a_panic_ends_a_request_that_reads_and_otherwise_the_process() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let mut child = Command::new(std::env::current_exe().unwrap());
-        child.args(["--ignored", "--nocapture", "panicking_child"]).current_dir(&folder);
+        child.args(["--ignored", "--nocapture", "panicking_child"]).current_dir(&directory);
         let ended = child.env(CHILD, "1").env("RUST_BACKTRACE", "0").output().unwrap();
         let said = String::from_utf8(ended.stderr).unwrap();
         let [request, counted, task] = said.lines().collect::<Vec<_>>()[..] else { panic!("{said}") };

@@ -74,7 +74,7 @@ mod portable {
     use sysinfo::System;
 
     /// The hard limit on macOS is usually unlimited, but the kernel may not grant more than this.
-    const OPEN_MAX: u64 = 10_240;
+    const MAX_OPEN: u64 = 10_240;
 
     pub(crate) fn memory_bytes() -> u64 {
         let Ok(mut system) = System::new() else { return u64::MAX };
@@ -83,7 +83,7 @@ mod portable {
     }
 
     pub(crate) fn open_files_max(limit: Rlimit) -> Option<u64> {
-        Some(limit.current?.max(limit.maximum.unwrap_or(OPEN_MAX).min(OPEN_MAX)))
+        Some(limit.current?.max(limit.maximum.unwrap_or(MAX_OPEN).min(MAX_OPEN)))
     }
 }
 

@@ -7,7 +7,9 @@ use std::io;
 use std::path::Path;
 
 use raftsman_config::ServerConfig;
-use raftsman_controller::{Controller, ControllerConfig, LastState, METADATA_FOLDERS, RunningController, StartError};
+use raftsman_controller::{
+    Controller, ControllerConfig, LastState, METADATA_DIRECTORIES, RunningController, StartError,
+};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_types::BrokerId;
@@ -64,16 +66,16 @@ fn text(error: impl Display) -> String {
 /// # Errors
 /// The node is running or has no metadata, or another controller of the cluster is running.
 pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan, String> {
-    let (node_id, folder) = (config.node_id, config.metadata_log_dir.join(METADATA_DIRECTORY));
+    let (node_id, directory) = (config.node_id, config.metadata_log_dir.join(METADATA_DIRECTORY));
     let no_metadata = || {
         format!(
             "node {node_id} has no metadata log in {}: run this command on a controller that still has its disk, with \
              the settings that the controller is started with",
-            folder.display()
+            directory.display()
         )
     };
-    let in_folder = |error: io::Error| format!("{}: {error}", folder.display());
-    if !config.roles.controller || !folder.join(METADATA_FOLDERS[0]).try_exists().map_err(in_folder)? {
+    let in_directory = |error: io::Error| format!("{}: {error}", directory.display());
+    if !config.roles.controller || !directory.join(METADATA_DIRECTORIES[0]).try_exists().map_err(in_directory)? {
         return Err(no_metadata());
     }
     let directories = match Directories::prepare(&[], Some(&config.metadata_log_dir), node_id, rand::random) {
@@ -93,16 +95,16 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
                 if !is_copy {
                     return Ok(None);
                 }
-                block_on(&runtime, Controller::salvage(it)).map_err(in_folder)?;
+                block_on(&runtime, Controller::salvage(it)).map_err(in_directory)?;
                 Controller::open(it)
             }
             opened => opened,
         };
-        block_on(&runtime, opened.map_err(text)?.last_state()).map_err(in_folder)
+        block_on(&runtime, opened.map_err(text)?.last_state()).map_err(in_directory)
     };
     // A corrupt directory is changed only after all checks have passed.
     let last = match if dry_run { None } else { read(&controller, false)? } {
-        None => with_copy(&controller, |copy| read(copy, true)).map_err(in_folder)??,
+        None => with_copy(&controller, |copy| read(copy, true)).map_err(in_directory)??,
         last => last,
     };
     let last = last.ok_or_else(no_metadata)?;
@@ -124,10 +126,10 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
             raftsman_broker::suspend_deletion(&config.log_dirs, &cluster_id, reason)?;
         }
         if corruption.is_some() {
-            block_on(&runtime, Controller::salvage(&controller)).map_err(in_folder)?;
+            block_on(&runtime, Controller::salvage(&controller)).map_err(in_directory)?;
         }
         block_on(&runtime, Controller::open(&controller).map_err(text)?.reform_quorum(&controller))
-            .map_err(in_folder)?;
+            .map_err(in_directory)?;
     }
     let removed = last.voters.iter().map(|voter| voter.node_id).filter(|id| id.0 != node_id).collect();
     Ok(ReformPlan { at_risk: PartitionsAtRisk::of(&last.image, &removed), last, removed, other_cluster, corruption })
@@ -140,7 +142,7 @@ fn with_copy<T>(config: &ControllerConfig, read: impl FnOnce(&ControllerConfig) 
         fs::remove_dir_all(&copy)?;
     }
     let copied =
-        METADATA_FOLDERS.iter().try_for_each(|name| copy_tree(&config.metadata_dir.join(name), &copy.join(name)));
+        METADATA_DIRECTORIES.iter().try_for_each(|name| copy_tree(&config.metadata_dir.join(name), &copy.join(name)));
     let read = copied.map(|()| read(&ControllerConfig { metadata_dir: copy.clone(), ..config.clone() }));
     let removed = fs::remove_dir_all(&copy);
     read.and_then(|read| removed.map(|()| read))

@@ -45,7 +45,7 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
     if backup_interval.is_some_and(|interval| interval >= delete_delay) {
         let (delay, ms) = (node::REMOTE_DELETE_DELAY_MS, delete_delay.as_millis());
         let allowed = format!("less than {delay} ({ms}), or the last backup's objects may be deleted before the next");
-        return Err(settings.refuse(node::BACKUP_INTERVAL_MS, allowed));
+        return Err(settings.reject(node::BACKUP_INTERVAL_MS, allowed));
     }
     let invalid = |error: InvalidBucket| ConfigError::Contradiction(error.to_string());
     let bucket = BucketConfig::read(&|name| settings.as_written(name).map(str::to_owned), None).map_err(invalid)?;

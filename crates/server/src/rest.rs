@@ -19,7 +19,7 @@ pub(crate) fn start_registry(
 ) -> Option<HttpThread> {
     let listener = config.registry.as_ref()?;
     start("schema registry", node::SCHEMA_REGISTRY_LISTENER, listener, |socket| {
-        HttpThread::registry(socket.with_tls(security.registry.clone()), broker.state(), listener.needs_login)
+        HttpThread::registry(socket.with_tls(security.registry.clone()), broker.state(), listener.needs_authentication)
     })
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn start_proxy(config: &ServerConfig, security: &NodeSecurity, broker
     start("HTTP proxy", node::HTTP_PROXY_LISTENER, listener, |socket| {
         let socket = socket.with_tls(security.proxy.clone());
         let bootstrap = own_address(broker).map_err(io::Error::other)?;
-        HttpThread::proxy(socket, broker.state(), bootstrap, listener.needs_login, options.clone())
+        HttpThread::proxy(socket, broker.state(), bootstrap, listener.needs_authentication, options.clone())
     })
 }
 

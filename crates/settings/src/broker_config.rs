@@ -42,9 +42,9 @@ impl DynamicBrokerConfig {
             _ if listener::strip_any(name).is_some_and(|rest| !listener::LIMITS.contains(&rest)) => {
                 let has_effect_in_files = listener::strip_any(name).is_some_and(listener::is_served)
                     || (key.has_effect && key.name.starts_with("ssl."));
-                let refusal =
+                let rejection =
                     if has_effect_in_files { InvalidConfig::NotDynamicYet } else { InvalidConfig::NoEffectYet };
-                Err(refusal(name.to_owned()))
+                Err(rejection(name.to_owned()))
             }
             ConfigUpdate::NotYet if key.has_effect => Err(InvalidConfig::NotDynamicYet(name.to_owned())),
             ConfigUpdate::ClusterWide if scope == BrokerConfigScope::Broker => {

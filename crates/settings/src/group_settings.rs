@@ -21,14 +21,14 @@ impl GroupSettings {
     /// The setting is unknown, or the value is not allowed.
     pub fn validate(name: &str, value: &str) -> Result<(), InvalidConfig> {
         Self::key(name).ok_or_else(|| InvalidConfig::UnknownGroupConfig(name.to_owned()))?.validate(value)?;
-        let refuse = |reason: &str| {
+        let reject = |reason: &str| {
             let value = value.chars().take(200).collect();
             Err(InvalidConfig::InvalidValue { name: name.to_owned(), value, reason: reason.to_owned() })
         };
         match value.parse::<ShareBegin>() {
-            Err(reason) if name == group::SHARE_AUTO_OFFSET_RESET.name() => refuse(reason),
+            Err(reason) if name == group::SHARE_AUTO_OFFSET_RESET.name() => reject(reason),
             _ if name == group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.name() && value.trim().starts_with("__") => {
-                refuse("the name of a dead-letter topic must not start with __")
+                reject("the name of a dead-letter topic must not start with __")
             }
             _ => Ok(()),
         }

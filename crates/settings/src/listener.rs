@@ -16,7 +16,7 @@ pub const LIMITS: [&str; 2] = [node::MAX_CONNECTIONS.name(), node::MAX_CONNECTIO
 
 /// The settings of logins that a listener can have for itself, also for one mechanism, besides
 /// those of OAuth.
-const LOGINS: [&str; 9] = [
+const AUTHENTICATIONS: [&str; 9] = [
     node::SASL_JAAS_CONFIG.name(),
     node::SASL_SERVER_CALLBACK_HANDLER_CLASS.name(),
     node::SASL_CLIENT_CALLBACK_HANDLER_CLASS.name(),
@@ -69,15 +69,20 @@ impl<T> Setting<T> {
 
     /// The names of a setting of logins with a mechanism on a listener:
     /// `listener.name.NAME.MECHANISM.KEY`, `MECHANISM.KEY`, `listener.name.NAME.KEY` and `KEY`.
-    pub fn login_names(self, listener: &str, mechanism: &str) -> [Prefixed<T>; 4] {
+    pub fn authentication_names(self, listener: &str, mechanism: &str) -> [Prefixed<T>; 4] {
         let (listener, mechanism) = (prefix(listener), mechanism.to_ascii_lowercase() + ".");
         [format!("{listener}{mechanism}"), mechanism, listener, String::new()].map(|prefix| self.behind(&prefix))
     }
 
     /// The name whose value is in force for logins with a mechanism on a listener: the most specific
     /// one of that listener that is set, else the general one.
-    pub fn of_login(self, listener: &str, mechanism: &str, is_set: impl Fn(&Prefixed<T>) -> bool) -> Prefixed<T> {
-        let [of_mechanism, _, of_listener, general] = self.login_names(listener, mechanism);
+    pub fn of_authentication(
+        self,
+        listener: &str,
+        mechanism: &str,
+        is_set: impl Fn(&Prefixed<T>) -> bool,
+    ) -> Prefixed<T> {
+        let [of_mechanism, _, of_listener, general] = self.authentication_names(listener, mechanism);
         [of_mechanism, of_listener].into_iter().find(is_set).unwrap_or(general)
     }
 
@@ -122,14 +127,14 @@ pub fn without_mechanism(name: &str) -> &str {
 }
 
 /// Whether a setting of logins has an effect under a listener's name.
-fn is_of_logins(name: &str) -> bool {
+fn is_authentication_setting(name: &str) -> bool {
     let is_of_oauth = name.starts_with("sasl.oauthbearer.") || name.starts_with("sasl.login.");
-    LOGINS.contains(&name) || is_of_oauth && ConfigKey::of_node(name).is_some_and(|key| key.has_effect)
+    AUTHENTICATIONS.contains(&name) || is_of_oauth && ConfigKey::of_node(name).is_some_and(|key| key.has_effect)
 }
 
 /// Whether a broker's listener acts on a setting of its own. `rest` is what [`strip`] returns.
 pub fn is_served(rest: &str) -> bool {
-    LIMITS.contains(&rest) || rest == node::FIXED_PRINCIPAL.name() || is_of_logins(without_mechanism(rest))
+    LIMITS.contains(&rest) || rest == node::FIXED_PRINCIPAL.name() || is_authentication_setting(without_mechanism(rest))
 }
 
 impl ConfigKey {
@@ -158,7 +163,9 @@ mod tests {
     #[test]
     fn the_most_specific_name_that_is_set_is_in_force() {
         let in_force = |set: &[&str]| {
-            node::CONNECTIONS_MAX_REAUTH_MS.of_login("OUT", "PLAIN", |name| set.contains(&name.as_str())).to_string()
+            node::CONNECTIONS_MAX_REAUTH_MS
+                .of_authentication("OUT", "PLAIN", |name| set.contains(&name.as_str()))
+                .to_string()
         };
         let of_mechanism = "listener.name.out.plain.connections.max.reauth.ms";
         let of_listener = "listener.name.out.connections.max.reauth.ms";

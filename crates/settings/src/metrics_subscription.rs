@@ -107,13 +107,13 @@ mod tests {
     }
 
     #[test]
-    fn wrong_settings_are_refused_by_name() {
-        let refused = |name, value| MetricsSubscription::validate(name, value).unwrap_err().to_string();
-        assert!(refused("match", "client_id").contains("client_id"));
-        assert!(refused("match", "colour=red").contains("colour=red"));
-        assert!(refused("match", "client_id=(").contains("client_id=("));
-        assert!(refused("interval.ms", "99").contains("interval.ms"));
-        assert!(refused("retention.ms", "1").contains("retention.ms"));
+    fn wrong_settings_are_rejected_by_name() {
+        let rejected = |name, value| MetricsSubscription::validate(name, value).unwrap_err().to_string();
+        assert!(rejected("match", "client_id").contains("client_id"));
+        assert!(rejected("match", "colour=red").contains("colour=red"));
+        assert!(rejected("match", "client_id=(").contains("client_id=("));
+        assert!(rejected("interval.ms", "99").contains("interval.ms"));
+        assert!(rejected("retention.ms", "1").contains("retention.ms"));
         assert!(MetricsSubscription::validate("metrics", "*").is_ok());
     }
 }

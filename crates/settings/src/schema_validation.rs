@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_that_could_not_work_are_refused() {
+    fn settings_that_could_not_work_are_rejected() {
         assert!(TopicConfig::validate("confluent.value.subject.name.strategy", "com.example.Own").is_err());
         for (text, words) in [
             ("schema.validation.payload=true", "would check nothing"),
@@ -143,8 +143,8 @@ mod tests {
             ),
             ("confluent.key.schema.validation=true errors.deadletterqueue.group.enable=true", "dead letters"),
         ] {
-            let refusal = SchemaValidation::check_together(&settings(text)).unwrap_err().to_string();
-            assert!(refusal.contains(words), "{refusal}");
+            let rejection = SchemaValidation::check_together(&settings(text)).unwrap_err().to_string();
+            assert!(rejection.contains(words), "{rejection}");
         }
     }
 }

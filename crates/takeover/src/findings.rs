@@ -9,7 +9,7 @@ pub struct Findings {
 }
 
 /// How many names a sentence lists.
-pub(crate) const NAMED_MAX: usize = 5;
+pub(crate) const MAX_NAMED: usize = 5;
 
 impl Findings {
     pub fn extend(&mut self, other: Findings) {
@@ -18,7 +18,7 @@ impl Findings {
     }
 
     /// The obstacles in one line, if there are any.
-    pub fn refusal(&self) -> Option<String> {
+    pub fn rejection(&self) -> Option<String> {
         (!self.obstacles.is_empty()).then(|| self.obstacles.join(". "))
     }
 }

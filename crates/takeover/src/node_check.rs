@@ -8,7 +8,7 @@ use raftsman_settings::{BrokerConfigScope, DynamicBrokerConfig, listener, node};
 use raftsman_types::{BrokerId, DirectoryId, listed};
 
 use crate::Findings;
-use crate::findings::NAMED_MAX;
+use crate::findings::MAX_NAMED;
 use crate::import::{RETIRED_IN_KAFKA_4, is_protective};
 use crate::kraft::{KafkaMetadata, level};
 
@@ -110,7 +110,7 @@ fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
     (!keys.is_empty()).then(|| {
         format!(
             "kafka-configs has set {} for broker {}, which only its file can do here: write the same into server.properties",
-            listed(keys, NAMED_MAX),
+            listed(keys, MAX_NAMED),
             node.node_id
         )
     })
@@ -165,7 +165,7 @@ pub fn missing_directories(
     let registered = &kafka.brokers.get(&broker)?.log_dirs;
     let mut missing = listed(
         registered.iter().filter(|id| !directories.contains(&DirectoryId(**id))).map(|id| format!("directory.id={id}")),
-        NAMED_MAX,
+        MAX_NAMED,
     );
     // Before Kafka 3.7 directories have no ids.
     if registered.is_empty() {
@@ -175,7 +175,7 @@ pub fn missing_directories(
             partitions.filter(|(_, it)| it.isr.contains(&broker.0)).map(|(topic, it)| (topic, it.partition_id));
         missing = listed(
             in_sync.filter(|at| !replicas.contains(at)).map(|(topic, index)| format!("{topic}-{index}")),
-            NAMED_MAX,
+            MAX_NAMED,
         );
     }
     (!missing.is_empty()).then(|| {

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use raftsman_client::{Client, ClientError, ClientOptions, Login, Security};
+use raftsman_client::{Client, ClientError, ClientOptions, SaslCredentials, Security};
 use raftsman_tls::{ClientTls, TlsSettings};
 use raftsman_types::ScramMechanism;
 
@@ -126,11 +126,11 @@ impl Identity {
             let tls = TlsSettings::read(lookup).and_then(|settings| ClientTls::new("client", settings));
             Arc::new(tls.expect("the certificates can be read"))
         });
-        let login = self.password.as_ref().map(|Password { scram, user, secret }| match scram {
-            Some(mechanism) => Login::scram(*mechanism, user, secret),
-            None => Login::plain(user, secret),
+        let auth = self.password.as_ref().map(|Password { scram, user, secret }| match scram {
+            Some(mechanism) => SaslCredentials::scram(*mechanism, user, secret),
+            None => SaslCredentials::plain(user, secret),
         });
-        Security::new(tls, login)
+        Security::new(tls, auth)
     }
 }
 

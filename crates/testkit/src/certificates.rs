@@ -2,23 +2,23 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use raftsman_tls::{Authority, days_from_now};
+use raftsman_tls::{CertificateAuthority, days_from_now};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// A certificate authority that keeps what it issues as PEM files in a folder.
 pub struct Certificates {
-    authority: Authority,
-    folder: PathBuf,
+    authority: CertificateAuthority,
+    directory: PathBuf,
 }
 
 impl Certificates {
     /// Makes the folder, and an authority that is named after it.
-    pub fn create(folder: &Path) -> Certificates {
-        std::fs::create_dir_all(folder).expect("the folder can be made");
-        let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        let authority = Authority::create(&name, days_from_now(365)).expect("an authority can be made");
-        let certificates = Certificates { authority, folder: folder.to_owned() };
+    pub fn create(directory: &Path) -> Certificates {
+        std::fs::create_dir_all(directory).expect("the folder can be made");
+        let name = directory.file_name().unwrap_or_default().to_string_lossy();
+        let authority = CertificateAuthority::create(&name, days_from_now(365)).expect("an authority can be made");
+        let certificates = Certificates { authority, directory: directory.to_owned() };
         std::fs::write(certificates.trusted(), certificates.authority.certificate_pem())
             .expect("the file can be written");
         certificates
@@ -26,7 +26,7 @@ impl Certificates {
 
     /// The file with the authority's own certificate.
     pub fn trusted(&self) -> PathBuf {
-        self.folder.join("authority.pem")
+        self.directory.join("authority.pem")
     }
 
     /// Writes a key and a certificate for `CN=name` to one file, and returns its path. An earlier
@@ -43,7 +43,7 @@ impl Certificates {
 
     fn write(&self, file: &str, name: &str, hosts: &[&str], valid: Range<SystemTime>) -> PathBuf {
         let issued = self.authority.issue(name, hosts, valid).expect("a certificate can be made");
-        let path = self.folder.join(file);
+        let path = self.directory.join(file);
         std::fs::write(&path, issued.key_pem + &issued.certificate_pem).expect("the file can be written");
         path
     }

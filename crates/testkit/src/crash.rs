@@ -26,8 +26,8 @@ pub fn crash_in(output: &str) -> Option<String> {
 }
 
 /// The first crash in the logs that `raftsman cluster` keeps below a folder.
-pub fn crash_below(folder: &Path) -> Option<String> {
-    std::fs::read_dir(folder).ok()?.flatten().find_map(|entry| match entry.file_type().ok()?.is_dir() {
+pub fn crash_below(directory: &Path) -> Option<String> {
+    std::fs::read_dir(directory).ok()?.flatten().find_map(|entry| match entry.file_type().ok()?.is_dir() {
         true => crash_below(&entry.path()),
         false if entry.file_name() == "raftsman.log" => crash_in(&read_text(&entry.path())),
         false => None,

@@ -4,7 +4,7 @@
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
-use crate::{PATIENCE, wait_until_some};
+use crate::{WAIT_TIMEOUT, wait_until_some};
 
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
@@ -40,7 +40,7 @@ impl Request<'_> {
     /// There is no response.
     #[track_caller]
     pub fn send(self, address: SocketAddr) -> Response {
-        let stream = wait_until_some("the HTTP listener to be open", PATIENCE, || TcpStream::connect(address).ok());
+        let stream = wait_until_some("the HTTP listener to be open", WAIT_TIMEOUT, || TcpStream::connect(address).ok());
         self.exchange(stream).expect("the server responds")
     }
 
@@ -67,7 +67,7 @@ impl Request<'_> {
     fn write(self, stream: &mut TcpStream, version: &str, rest: &str) -> io::Result<()> {
         let (method, path, host) = (self.method, self.path, stream.peer_addr()?);
         let headers: String = self.headers.lines().flat_map(|line| [line, "\r\n"]).collect();
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
         stream.write_all(format!("{method} {path} HTTP/{version}\r\nHost: {host}\r\n{headers}{rest}").as_bytes())
     }
 }

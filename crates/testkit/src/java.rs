@@ -31,16 +31,16 @@ const OPEN_PACKAGES: [&str; 8] = [
 ///
 /// # Errors
 /// A dependency cannot be fetched, or the class does not compile.
-pub fn java(folder: &str, class: &str, options: &str) -> Result<Command, String> {
+pub fn java(directory: &str, class: &str, options: &str) -> Result<Command, String> {
     let _turn = take_turn()?;
-    let has_pom = sources(folder).join("pom.xml").exists();
-    let jars = jars(if has_pom { folder } else { "ecosystem/streams" }, None)?;
-    let classes = target().join("java/classes").join(folder);
+    let has_pom = sources(directory).join("pom.xml").exists();
+    let jars = jars(if has_pom { directory } else { "ecosystem/streams" }, None)?;
+    let classes = target().join("java/classes").join(directory);
     fs::create_dir_all(&classes).map_err(text)?;
     let mut compile = Command::new("javac");
     compile.args(["-J-XX:TieredStopAtLevel=1", "-d"]).arg(&classes).arg("-cp").arg(jars.join("*"));
     let mut files = Vec::new();
-    for entry in fs::read_dir(sources(folder)).map_err(text)? {
+    for entry in fs::read_dir(sources(directory)).map_err(text)? {
         let path = entry.map_err(text)?.path();
         if path.extension().is_some_and(|extension| extension == "java") {
             files.push(path);
@@ -100,16 +100,16 @@ fn sources(path: &str) -> PathBuf {
 
 /// The folder with the dependencies that a folder's `pom.xml` names. `release` is the value of its
 /// property `kafka.release`, if it has that.
-fn jars(folder: &str, release: Option<&str>) -> Result<PathBuf, String> {
-    let pom = sources(folder).join("pom.xml");
-    let folder = release.map_or_else(|| folder.to_owned(), |release| format!("{folder}-{release}"));
-    let jars = target().join("java/jars").join(&folder);
+fn jars(directory: &str, release: Option<&str>) -> Result<PathBuf, String> {
+    let pom = sources(directory).join("pom.xml");
+    let directory = release.map_or_else(|| directory.to_owned(), |release| format!("{directory}-{release}"));
+    let jars = target().join("java/jars").join(&directory);
     let fetched = jars.join("pom.xml");
     let wanted = fs::read(&pom).map_err(text)?;
     if fs::read(&fetched).is_ok_and(|of| of == wanted) {
         return Ok(jars);
     }
-    println!("fetching what {folder} needs");
+    println!("fetching what {directory} needs");
     if jars.exists() {
         fs::remove_dir_all(&jars).map_err(text)?;
     }

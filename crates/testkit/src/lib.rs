@@ -57,4 +57,4 @@ pub use released::{RELEASE_WITHOUT_JOURNAL, RELEASES, released_binary};
 pub use running_command::{RunningCommand, is_alive, signal_process};
 pub use temporary_cluster::{TemporaryCluster, produce_consume_and_transact};
 pub use tools::Tools;
-pub use wait::{PATIENCE, timed_out, try_wait_until, try_wait_until_some, wait_until, wait_until_some};
+pub use wait::{WAIT_TIMEOUT, timed_out, try_wait_until, try_wait_until_some, wait_until, wait_until_some};

@@ -14,9 +14,9 @@ use tokio::task::JoinHandle;
 use crate::{Access, read_log};
 
 /// How long to wait for records of a partition before reading ends.
-const READ_PATIENCE: Duration = Duration::from_secs(60);
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
 /// An acked record that is still missing this long after the last record was read counts as lost.
-const LOSS_PATIENCE: Duration = Duration::from_secs(5);
+const LOSS_TIMEOUT: Duration = Duration::from_secs(5);
 /// A loss also takes this many empty polls, in case the whole machine was paused.
 const EMPTY_POLLS: usize = 10;
 
@@ -162,7 +162,7 @@ impl Drop for Load {
         if !std::thread::panicking() || self.writers.is_empty() {
             return;
         }
-        let reading = read_log(&self.access, &self.options.topic, self.options.partitions, LOSS_PATIENCE * 2);
+        let reading = read_log(&self.access, &self.options.topic, self.options.partitions, LOSS_TIMEOUT * 2);
         match self.runtime.block_on(reading) {
             Ok(mut found) => {
                 found.iter_mut().for_each(|record| record.name.truncate(record.name.trim_end().len()));
@@ -234,7 +234,7 @@ async fn write_until_stopped(access: Access, partition: i32, options: LoadOption
 /// Waits until the client can describe the topic. A broker that has just been restarted may not
 /// know it yet.
 async fn wait_for_topic(client: &Client, topic: &str) {
-    let give_up = Instant::now() + READ_PATIENCE;
+    let give_up = Instant::now() + READ_TIMEOUT;
     while let Err(error) = client.topic(topic).await {
         assert!(error.is_retriable() && Instant::now() < give_up, "topic {topic} is not known: {error}");
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -272,11 +272,11 @@ async fn read_all(access: &Access, options: &LoadOptions, history: &History) -> 
         let marks = consumer.high_watermarks().await.expect("the consumer runs");
         let at_the_ends =
             marks.len() == ends.len() && marks.iter().all(|(at, mark)| ends[at.partition as usize] >= *mark);
-        if at_the_ends || last_news.elapsed() > READ_PATIENCE {
+        if at_the_ends || last_news.elapsed() > READ_TIMEOUT {
             found.sort();
             let verdict = history.judge(&found);
             let all_there = verdict.lost.is_empty() && verdict.unseen.is_empty();
-            if all_there || (last_news.elapsed() > LOSS_PATIENCE && empty_polls >= EMPTY_POLLS) {
+            if all_there || (last_news.elapsed() > LOSS_TIMEOUT && empty_polls >= EMPTY_POLLS) {
                 return found;
             }
         }

@@ -3,17 +3,17 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-use raftsman_tls::{Authority, days_from_now};
+use raftsman_tls::{CertificateAuthority, days_from_now};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use crate::{Need, PATIENCE, free_ports, installed_clients, require, signal_process, wait_until};
+use crate::{Need, WAIT_TIMEOUT, free_ports, installed_clients, require, signal_process, wait_until};
 
 /// An S3 server on a loopback address, with the empty bucket [`Minio::BUCKET`].
 pub struct Minio {
     address: SocketAddr,
     process: Option<Child>,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Minio {
@@ -28,9 +28,9 @@ impl Minio {
         let [_, _, high, low] = std::process::id().to_be_bytes();
         let [address] = free_ports(Ipv4Addr::new(127, 255, high, low.clamp(1, 254)));
         let mut minio =
-            Minio { address, process: None, folder: TempDir::new().expect("a temporary folder can be made") };
+            Minio { address, process: None, directory: TempDir::new().expect("a temporary folder can be made") };
         minio.restart();
-        wait_until("MinIO to make the bucket", PATIENCE, || minio.request(&["--request", "PUT"]));
+        wait_until("MinIO to make the bucket", WAIT_TIMEOUT, || minio.request(&["--request", "PUT"]));
         minio
     }
 
@@ -54,27 +54,27 @@ impl Minio {
 
     /// Restarts the server with TLS, and returns the file with its authority's certificate.
     pub fn switch_to_tls(&mut self) -> PathBuf {
-        let authority = Authority::create("minio", days_from_now(1)).expect("an authority can be made");
+        let authority = CertificateAuthority::create("minio", days_from_now(1)).expect("an authority can be made");
         let issued = authority.issue("store", &[&self.address.ip().to_string()], days_from_now(1));
-        let (issued, folder) = (issued.expect("a certificate can be made"), self.folder.path().join("certs"));
-        std::fs::create_dir_all(&folder).expect("the folder can be made");
+        let (issued, directory) = (issued.expect("a certificate can be made"), self.directory.path().join("certs"));
+        std::fs::create_dir_all(&directory).expect("the folder can be made");
         for (path, text) in [
-            (folder.join("public.crt"), issued.certificate_pem),
-            (folder.join("private.key"), issued.key_pem),
-            (self.authority_file(), authority.certificate_pem().to_owned()),
+            (directory.join("public.crt"), issued.certificate_pem),
+            (directory.join("private.key"), issued.key_pem),
+            (self.ca_file(), authority.certificate_pem().to_owned()),
         ] {
             std::fs::write(path, text).expect("the file can be written");
         }
         self.restart();
-        self.authority_file()
+        self.ca_file()
     }
 
-    fn authority_file(&self) -> PathBuf {
-        self.folder.path().join("authority.pem")
+    fn ca_file(&self) -> PathBuf {
+        self.directory.path().join("authority.pem")
     }
 
     fn endpoint(&self) -> String {
-        format!("{}://{}", if self.authority_file().exists() { "https" } else { "http" }, self.address)
+        format!("{}://{}", if self.ca_file().exists() { "https" } else { "http" }, self.address)
     }
 
     /// Requests get no answer until [`Minio::resume`].
@@ -98,14 +98,14 @@ impl Minio {
     /// Starts the server at the same address, and waits until it serves requests.
     pub fn restart(&mut self) {
         self.stop();
-        let log_path = self.folder.path().join("minio.log");
+        let log_path = self.directory.path().join("minio.log");
         let log = File::create(&log_path).expect("the log can be created");
         let [console] = free_ports(Ipv4Addr::LOCALHOST);
         let mut command = Command::new(installed_clients().join("minio/bin/minio"));
         command.args(["server", "--quiet", "--address", &self.address.to_string()]);
-        command.args(["--console-address", &console.to_string()]).arg(self.folder.path().join("data"));
-        command.arg("--certs-dir").arg(self.folder.path().join("certs"));
-        command.env_clear().env("HOME", self.folder.path()).envs([
+        command.args(["--console-address", &console.to_string()]).arg(self.directory.path().join("data"));
+        command.arg("--certs-dir").arg(self.directory.path().join("certs"));
+        command.env_clear().env("HOME", self.directory.path()).envs([
             ("MINIO_ROOT_USER", Minio::KEY_ID),
             ("MINIO_ROOT_PASSWORD", Minio::SECRET_KEY),
             ("MINIO_BROWSER", "off"),
@@ -113,10 +113,10 @@ impl Minio {
         ]);
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
         let health = format!("{}/minio/health/cluster", self.endpoint());
-        let authority = self.authority_file().display().to_string();
+        let authority = self.ca_file().display().to_string();
         let trust = if health.starts_with("https") { vec!["--cacert", &authority] } else { Vec::new() };
         let process = self.process.insert(command.spawn().expect("MinIO can be started"));
-        wait_until("MinIO to serve requests", PATIENCE, || {
+        wait_until("MinIO to serve requests", WAIT_TIMEOUT, || {
             let ended = process.try_wait().expect("a child can be asked");
             assert!(ended.is_none(), "MinIO has ended: {}", std::fs::read_to_string(&log_path).unwrap_or_default());
             curl(&[&trust[..], &[&health]].concat())

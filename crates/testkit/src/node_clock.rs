@@ -39,6 +39,6 @@ impl NodeClock {
 }
 
 fn library() -> Option<PathBuf> {
-    let folders = std::fs::read_dir("/usr/lib").ok()?.flatten().map(|entry| entry.path());
-    folders.map(|folder| folder.join("faketime/libfaketimeMT.so.1")).find(|path| path.exists())
+    let directories = std::fs::read_dir("/usr/lib").ok()?.flatten().map(|entry| entry.path());
+    directories.map(|directory| directory.join("faketime/libfaketimeMT.so.1")).find(|path| path.exists())
 }

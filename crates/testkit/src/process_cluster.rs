@@ -8,8 +8,8 @@ use tempfile::TempDir;
 
 use crate::disk_faults::FaultyDisk;
 use crate::{
-    Access, Certificates, Identity, Load, LoadOptions, NodeClock, NodeNetwork, PATIENCE, ProcessNode, Protection,
-    Tools, wait_until,
+    Access, Certificates, Identity, Load, LoadOptions, NodeClock, NodeNetwork, ProcessNode, Protection, Tools,
+    WAIT_TIMEOUT, wait_until,
 };
 
 #[derive(Debug, Clone, Default)]
@@ -221,19 +221,19 @@ impl ProcessCluster {
     ///
     /// # Errors
     /// The folder cannot be written.
-    pub fn keep_logs(&self, folder: &Path) -> std::io::Result<()> {
-        std::fs::create_dir_all(folder)?;
+    pub fn keep_logs(&self, directory: &Path) -> std::io::Result<()> {
+        std::fs::create_dir_all(directory)?;
         self.nodes
             .iter()
-            .try_for_each(|node| std::fs::write(folder.join(format!("node-{}.log", node.id)), node.output()))
+            .try_for_each(|node| std::fs::write(directory.join(format!("node-{}.log", node.id)), node.output()))
     }
 
     /// Gives a user the rights that these arguments of `kafka-acls` name, and waits until every
     /// node knows them. All nodes must run.
     #[track_caller]
-    pub fn allow(&self, user: &str, rights: &[&str]) {
+    pub fn allow(&self, user: &str, permissions: &[&str]) {
         let principal = format!("User:{user}");
-        let arguments = [&["--add", "--allow-principal", &principal], rights].concat();
+        let arguments = [&["--add", "--allow-principal", &principal], permissions].concat();
         // A broker answers a change when it has the metadata of that moment. Adding an ACL again
         // changes nothing.
         for node in &self.nodes {
@@ -270,7 +270,7 @@ impl ProcessCluster {
     pub fn wait_until_listening(&mut self) {
         for node in &mut self.nodes {
             let address = node.client_address;
-            wait_until(&format!("node {} to listen", node.id), PATIENCE, || {
+            wait_until(&format!("node {} to listen", node.id), WAIT_TIMEOUT, || {
                 assert!(node.is_running(), "node {} ended instead of listening", node.id);
                 std::net::TcpStream::connect_timeout(&address, Duration::from_millis(200)).is_ok()
             });
@@ -286,7 +286,7 @@ impl ProcessCluster {
         let (count, access) = (self.nodes.len(), self.access());
         for node in &mut self.nodes {
             let tools = Tools::at(access.at(node.client_address));
-            wait_until(&format!("node {} to see {count} brokers", node.id), PATIENCE, || {
+            wait_until(&format!("node {} to see {count} brokers", node.id), WAIT_TIMEOUT, || {
                 assert!(node.is_running(), "node {} ended instead of serving", node.id);
                 let described = tools.ask(async |client| client.describe_cluster().await);
                 described.is_ok_and(|seen| seen.brokers.iter().filter(|broker| !broker.is_fenced).count() == count)

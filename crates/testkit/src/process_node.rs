@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::crash::{is_crash, read_text};
 use crate::disk_faults::FaultyDisk;
-use crate::{PATIENCE, crash_in, free_ports, raftsman_binary, report_crash, wait_until_some};
+use crate::{WAIT_TIMEOUT, crash_in, free_ports, raftsman_binary, report_crash, wait_until_some};
 
 /// A `raftsman server` process that can be killed and started again with the same addresses and
 /// data. If it has ever panicked, aborted or ended unexpectedly, dropping it fails the test.
@@ -128,10 +128,10 @@ impl ProcessNode {
 
     /// Starts a node that must refuse to start, and returns what it printed.
     #[track_caller]
-    pub fn start_in_vain(&mut self) -> String {
+    pub fn start_expecting_failure(&mut self) -> String {
         let before = self.output().len();
         self.start();
-        let status = self.wait_for_exit(PATIENCE);
+        let status = self.wait_for_exit(WAIT_TIMEOUT);
         let printed = self.output()[before..].to_owned();
         assert_eq!(status.code(), Some(1), "{printed}");
         printed
@@ -266,7 +266,7 @@ impl ProcessNode {
     #[track_caller]
     pub fn wait_for_line(&self, words: &[&str]) -> String {
         let what = format!("node {} to say {words:?}", self.id);
-        wait_until_some(&what, PATIENCE, || self.lines_with(words).into_iter().next())
+        wait_until_some(&what, WAIT_TIMEOUT, || self.lines_with(words).into_iter().next())
     }
 
     /// The lines that the node has printed with all these words.
@@ -304,12 +304,12 @@ mod tests {
 
     /// Runs a shell script as a node until it ends, and drops the node without checking it.
     fn ignore_node_that(script: &str) {
-        let folder = tempfile::tempdir().unwrap();
-        let mut node = ProcessNode::new(1, "127.0.0.1:1".parse().unwrap(), folder.path().to_owned(), Vec::new());
+        let directory = tempfile::tempdir().unwrap();
+        let mut node = ProcessNode::new(1, "127.0.0.1:1".parse().unwrap(), directory.path().to_owned(), Vec::new());
         node.launch_through(&["sh", "-c", script]);
         node.run_program(Some("sh".into()));
         node.start();
-        crate::wait_until("the script to end", PATIENCE, || !node.is_running());
+        crate::wait_until("the script to end", WAIT_TIMEOUT, || !node.is_running());
     }
 
     #[test]

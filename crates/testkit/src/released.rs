@@ -20,15 +20,15 @@ pub const RELEASE_WITHOUT_JOURNAL: &str = "30cb773";
 /// The history does not contain the release, or the build fails.
 pub fn released_binary(release: &str) -> Result<PathBuf, String> {
     Need::History.provide()?;
-    let folder = target().join("released");
-    let (source, name) = (folder.join(release), format!("raftsman-{release}"));
-    let binary = folder.join(&name);
+    let directory = target().join("released");
+    let (source, name) = (directory.join(release), format!("raftsman-{release}"));
+    let binary = directory.join(&name);
     let failed = |error: io::Error| format!("{}: {error}", source.display());
     fs::create_dir_all(&source).map_err(failed)?;
-    let lock = File::create(folder.join("lock")).map_err(failed)?;
+    let lock = File::create(directory.join("lock")).map_err(failed)?;
     lock.lock().map_err(failed)?;
     if !binary.exists() {
-        let archive = folder.join("source.tar");
+        let archive = directory.join("source.tar");
         execute(Command::new("git").current_dir(repository()).args(["archive", release, "--output"]).arg(&archive))?;
         execute(Command::new("tar").arg("-xf").arg(&archive).current_dir(&source))?;
         adapt_manifests(&source, release, &name).map_err(failed)?;

@@ -30,8 +30,8 @@ impl RunningCommand {
 
     /// Names the folder below which the command's nodes keep their logs.
     #[must_use]
-    pub fn with_node_logs_in(mut self, folder: &Path) -> RunningCommand {
-        self.node_logs = Some(folder.to_owned());
+    pub fn with_node_logs_in(mut self, directory: &Path) -> RunningCommand {
+        self.node_logs = Some(directory.to_owned());
         self
     }
 

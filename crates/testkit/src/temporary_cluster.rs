@@ -9,7 +9,7 @@ use raftsman_client::{
 };
 use serde_json::Value;
 
-use crate::{PATIENCE, Tools, crash_below, raftsman_binary, report_crash};
+use crate::{Tools, WAIT_TIMEOUT, crash_below, raftsman_binary, report_crash};
 
 /// A running `raftsman cluster --temporary`. Dropping it ends its input and waits for its exit.
 pub struct TemporaryCluster {
@@ -88,7 +88,7 @@ fn read(output: &mut BufReader<ChildStdout>) -> Value {
 pub fn produce_consume_and_transact(tools: &Tools, topic: &str) {
     let record = ProducerRecord { topic: topic.into(), value: Some("first".into()), ..ProducerRecord::default() };
     let started = Instant::now();
-    let outcome = tools.ask_within(PATIENCE, async |client| {
+    let outcome = tools.ask_within(WAIT_TIMEOUT, async |client| {
         let producer = Producer::new(client.clone(), ProducerOptions::default());
         producer.send(record.clone()).await?.await?;
 
@@ -96,7 +96,7 @@ pub fn produce_consume_and_transact(tools: &Tools, topic: &str) {
         let options = ConsumerOptions { offset_reset: OffsetReset::Earliest, ..ConsumerOptions::default() };
         let mut consumer = GroupConsumer::new(client.clone(), vec![topic.into()], group, options);
         while consumer.poll(Duration::from_secs(1)).await?.is_empty() {
-            assert!(started.elapsed() < PATIENCE, "the group received no record");
+            assert!(started.elapsed() < WAIT_TIMEOUT, "the group received no record");
         }
         consumer.close().await?;
 

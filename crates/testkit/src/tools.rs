@@ -4,10 +4,10 @@ use std::time::Duration;
 use raftsman_client::{Client, ClientError, ClientOptions, NewTopic, PartitionMetadata};
 use raftsman_types::ErrorCode;
 
-use crate::{Access, Identity, PATIENCE, crash_in, raftsman_binary, report_crash, wait_until, wait_until_some};
+use crate::{Access, Identity, WAIT_TIMEOUT, crash_in, raftsman_binary, report_crash, wait_until, wait_until_some};
 
 /// How long a request waits for a node that is stopped or cut off.
-const ANSWER_PATIENCE: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Administers a cluster: asks about it, changes it, and waits for its states.
 pub struct Tools {
@@ -49,7 +49,7 @@ impl Tools {
     /// # Errors
     /// The call's error, or no node can be reached.
     pub fn ask<T>(&self, call: impl AsyncFnOnce(&Client) -> Result<T, ClientError>) -> Result<T, ClientError> {
-        self.ask_within(ANSWER_PATIENCE, call)
+        self.ask_within(RESPONSE_TIMEOUT, call)
     }
 
     pub(crate) fn ask_within<T>(
@@ -59,7 +59,7 @@ impl Tools {
     ) -> Result<T, ClientError> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let options = ClientOptions {
-            connect_timeout: ANSWER_PATIENCE,
+            connect_timeout: RESPONSE_TIMEOUT,
             request_timeout: timeout,
             api_timeout: timeout,
             ..ClientOptions::default()
@@ -73,7 +73,7 @@ impl Tools {
     #[track_caller]
     fn persist(&self, what: &str, done: ErrorCode, change: impl AsyncFn(&Client) -> Result<(), ClientError>) {
         let mut last_error = String::new();
-        wait_until(what, PATIENCE, || match self.ask_within(PATIENCE / 4, &change) {
+        wait_until(what, WAIT_TIMEOUT, || match self.ask_within(WAIT_TIMEOUT / 4, &change) {
             Ok(()) => true,
             Err(error) if error.code() == Some(done) => true,
             Err(error) => {
@@ -123,7 +123,7 @@ impl Tools {
     #[track_caller]
     pub fn wait_for_partitions(&self, what: &str, topic: &str, condition: impl Fn(&PartitionMetadata) -> bool) {
         let is_met = || self.describe(topic).is_ok_and(|partitions| partitions.iter().all(&condition));
-        wait_until(&format!("{what}, in topic {topic}"), PATIENCE, is_met);
+        wait_until(&format!("{what}, in topic {topic}"), WAIT_TIMEOUT, is_met);
     }
 
     /// Waits until every partition of a topic has a leader and this number of replicas in sync.
@@ -136,7 +136,7 @@ impl Tools {
     /// Waits until a partition has a leader, and returns it.
     #[track_caller]
     pub fn leader(&self, topic: &str, partition: i32) -> i32 {
-        wait_until_some(&format!("a leader of {topic}-{partition}"), PATIENCE, || {
+        wait_until_some(&format!("a leader of {topic}-{partition}"), WAIT_TIMEOUT, || {
             self.describe(topic).ok()?.iter().find(|p| p.index == partition)?.leader
         })
     }

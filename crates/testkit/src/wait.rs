@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 /// Longer than any step of a test takes on a busy machine.
-pub const PATIENCE: Duration = Duration::from_secs(120);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The message of a wait that ran out.

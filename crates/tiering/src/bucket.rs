@@ -21,9 +21,9 @@ pub trait Bucket: Debug + Send + Sync + 'static {
     /// Deletes objects. One that does not exist is no error.
     fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()>;
 
-    /// The keys of all objects in a folder and its subfolders, in any order. `folder` has no
+    /// The keys of all objects in a folder and its subfolders, in any order. `prefix` has no
     /// trailing `/`.
-    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>>;
+    fn list<'a>(&'a self, prefix: &'a str) -> BucketFuture<'a, Vec<String>>;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -31,7 +31,7 @@ pub enum BucketError {
     #[error("the bucket has no object {0}")]
     NotFound(String),
     #[error("the object {key} in the bucket is corrupt: {reason}")]
-    Damaged { key: String, reason: String },
+    Corrupt { key: String, reason: String },
     /// The text says which request failed and why. It has no credentials.
     #[error("{0}")]
     Failed(String),
@@ -47,11 +47,11 @@ impl BucketError {
 /// The folder with a partition's objects. Manifests name objects relative to it, so a copy of the
 /// folder is a copy of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Folder(String);
+pub struct ObjectPrefix(String);
 
-impl Folder {
-    pub fn new(cluster_id: &str, at: TopicIdPartition) -> Folder {
-        Folder(format!("{}/{}", Folder::path_of_topic(cluster_id, at.topic_id), at.partition))
+impl ObjectPrefix {
+    pub fn new(cluster_id: &str, at: TopicIdPartition) -> ObjectPrefix {
+        ObjectPrefix(format!("{}/{}", ObjectPrefix::path_of_topic(cluster_id, at.topic_id), at.partition))
     }
 
     /// The path above the folders of a topic's partitions.

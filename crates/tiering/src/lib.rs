@@ -29,7 +29,7 @@ mod stored_log;
 mod transactions;
 mod writers;
 
-pub use bucket::{Bucket, BucketError, BucketFuture, Folder};
+pub use bucket::{Bucket, BucketError, BucketFuture, ObjectPrefix};
 pub use copier::{Batches, Copier, CopyError, Leader, LocalLog, Progress, is_incomplete};
 pub use manifest::{Manifest, Piece};
 pub use object::{Address, Object};

@@ -5,7 +5,7 @@ use raftsman_types::Offset;
 
 use crate::manifest::{Manifest, Piece, Retired, manifest_object, offset_in};
 use crate::piece::{Aborted, Block, BlockEntry, PieceIndex};
-use crate::{Bucket, BucketError, Folder};
+use crate::{Bucket, BucketError, ObjectPrefix};
 
 /// Something that a reader needs from a partition's folder.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,9 +54,9 @@ impl Address {
     }
 
     /// # Errors
-    /// The bucket's, or `Damaged`.
-    pub async fn load(&self, bucket: &dyn Bucket, folder: &Folder) -> Result<Object, BucketError> {
-        let key = folder.key(&self.object);
+    /// The bucket's, or `Corrupt`.
+    pub async fn load(&self, bucket: &dyn Bucket, prefix: &ObjectPrefix) -> Result<Object, BucketError> {
+        let key = prefix.key(&self.object);
         Ok(match &self.part {
             Part::Manifest => {
                 let manifest = load_manifest(bucket, key).await?;
@@ -67,7 +67,7 @@ impl Address {
             Part::Index => Object::Index(Arc::new(load_index(bucket, key).await?)),
             Part::Block(block) => {
                 let bytes = bucket.get(&key, Some(block.range())).await?;
-                Object::Block(Arc::new(Block::check(bytes, block).map_err(damaged(key))?))
+                Object::Block(Arc::new(Block::check(bytes, block).map_err(corrupt(key))?))
             }
         })
     }
@@ -87,23 +87,23 @@ impl Object {
     }
 }
 
-pub(crate) fn damaged(key: String) -> impl FnOnce(String) -> BucketError {
-    |reason| BucketError::Damaged { key, reason }
+pub(crate) fn corrupt(key: String) -> impl FnOnce(String) -> BucketError {
+    |reason| BucketError::Corrupt { key, reason }
 }
 
 pub(crate) async fn load_manifest(bucket: &dyn Bucket, key: String) -> Result<Manifest, BucketError> {
-    Manifest::decode(&bucket.get(&key, None).await?).map_err(damaged(key))
+    Manifest::decode(&bucket.get(&key, None).await?).map_err(corrupt(key))
 }
 
 /// Loads a page, and checks that it has only pieces.
 pub(crate) async fn load_page(bucket: &dyn Bucket, key: String) -> Result<Manifest, BucketError> {
     let page = load_manifest(bucket, key.clone()).await?;
     if page.pieces.iter().any(|piece| piece.is_page) {
-        return Err(damaged(key)("a page lists another page".to_owned()));
+        return Err(corrupt(key)("a page lists another page".to_owned()));
     }
     Ok(page)
 }
 
 pub(crate) async fn load_index(bucket: &dyn Bucket, key: String) -> Result<PieceIndex, BucketError> {
-    PieceIndex::decode(&bucket.get(&key, None).await?).map_err(damaged(key))
+    PieceIndex::decode(&bucket.get(&key, None).await?).map_err(corrupt(key))
 }

@@ -17,7 +17,7 @@ use crate::{Address, Object};
 /// A sequential reader gets the blocks loaded ahead that it will read within this time. More could
 /// leave the cache before they are read.
 const TIME_AHEAD: Duration = Duration::from_secs(2);
-const BLOCKS_AHEAD_MAX: u128 = 10;
+const MAX_BLOCKS_AHEAD: u128 = 10;
 
 pub struct Reader<'a> {
     pub log: &'a RemoteLog,
@@ -76,19 +76,19 @@ impl Reader<'_> {
     /// is the time that it took for its last block. The index of one more piece is included, so that
     /// its blocks will not have to wait for it.
     pub fn ahead(&self, range: Range<Offset>, pace: Duration) -> Vec<Address> {
-        let count = (TIME_AHEAD.as_millis() / pace.as_millis().max(1)).clamp(1, BLOCKS_AHEAD_MAX) as usize;
+        let count = (TIME_AHEAD.as_millis() / pace.as_millis().max(1)).clamp(1, MAX_BLOCKS_AHEAD) as usize;
         let mut ahead = Vec::new();
         let visited = self.visit_pieces(range.start, |piece| piece.start < range.end, &mut |piece| {
-            let room = count.saturating_sub(ahead.len());
+            let space = count.saturating_sub(ahead.len());
             match self.index(piece) {
                 Ok(index) => {
                     let blocks = index.blocks_from(range.start);
                     let wanted = blocks.partition_point(|block| block.end < range.end) + 1;
-                    ahead.extend(blocks.iter().take(wanted.min(room)).map(|block| Address::of_block(piece, block)));
+                    ahead.extend(blocks.iter().take(wanted.min(space)).map(|block| Address::of_block(piece, block)));
                 }
                 Err(_) => ahead.push(Address::of_index(piece)),
             }
-            Ok(if room == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+            Ok(if space == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         });
         if let Err(RemoteReadError::Missing(page)) = visited {
             ahead.push(page);

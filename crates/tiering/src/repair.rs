@@ -13,9 +13,9 @@ use raftsman_records::{
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 use crate::manifest::{EpochStart, Manifest, Piece, manifest_object};
-use crate::object::{damaged, load_index, load_manifest, load_page};
+use crate::object::{corrupt, load_index, load_manifest, load_page};
 use crate::stored_log::check_piece;
-use crate::{Aborted, Bucket, BucketError, Folder};
+use crate::{Aborted, Bucket, BucketError, ObjectPrefix};
 
 #[derive(Debug)]
 pub enum Examined {
@@ -55,30 +55,30 @@ pub(crate) fn unless_outage<T>(result: Result<T, BucketError>) -> Result<Result<
 /// The object storage is unavailable.
 pub async fn examine(
     bucket: &dyn Bucket,
-    folder: &Folder,
+    prefix: &ObjectPrefix,
     log: &RemoteLog,
     local_start: Offset,
     offset: Offset,
 ) -> Result<Examined, BucketError> {
     let offset = offset.max(log.start);
     let Some(name) = log.manifest.as_deref().filter(|_| offset < log.end) else { return Ok(Examined::Intact(None)) };
-    let manifest = match unless_outage(load_manifest(bucket, folder.key(&manifest_object(name))).await)? {
+    let manifest = match unless_outage(load_manifest(bucket, prefix.key(&manifest_object(name))).await)? {
         Ok(manifest) => manifest,
-        Err(cause) => return ObjectRepair::of_manifest(cause, name, log, local_start).correct(bucket, folder).await,
+        Err(cause) => return ObjectRepair::of_manifest(cause, name, log, local_start).correct(bucket, prefix).await,
     };
     let mut entry = manifest.pieces_from(offset).first().cloned();
     if let Some(page) = entry.take_if(|entry| entry.is_page) {
-        match unless_outage(load_page(bucket, folder.key(&page.page_object())).await)? {
+        match unless_outage(load_page(bucket, prefix.key(&page.page_object())).await)? {
             Ok(page) => entry = page.pieces_from(offset).first().cloned(),
-            Err(cause) => return ObjectRepair::new(cause, page, manifest.epochs, log).correct(bucket, folder).await,
+            Err(cause) => return ObjectRepair::new(cause, page, manifest.epochs, log).correct(bucket, prefix).await,
         }
     }
     let Some(piece) = entry else { return Ok(Examined::Intact(None)) };
-    let index = unless_outage(load_index(bucket, folder.key(&piece.index_object())).await)?;
-    let key = folder.key(&piece.log_object());
+    let index = unless_outage(load_index(bucket, prefix.key(&piece.index_object())).await)?;
+    let key = prefix.key(&piece.log_object());
     let bytes = unless_outage(bucket.get(&key, None).await)?;
     let cause = match (&index, &bytes) {
-        (Ok(index), Ok(bytes)) => check_piece(&piece, index, bytes, log.start).map_err(damaged(key)).err(),
+        (Ok(index), Ok(bytes)) => check_piece(&piece, index, bytes, log.start).map_err(corrupt(key)).err(),
         (_, Err(cause)) | (Err(cause), _) => Some(cause.clone()),
     };
     let Some(cause) = cause else { return Ok(Examined::Intact(Some(piece))) };
@@ -124,8 +124,8 @@ impl ObjectRepair {
         ObjectRepair::new(cause, entry, vec![EpochStart { epoch, start: 0 }], log)
     }
 
-    async fn correct(mut self: Box<Self>, bucket: &dyn Bucket, folder: &Folder) -> Result<Examined, BucketError> {
-        let bytes = unless_outage(bucket.get(&folder.key(&self.entry.page_object()), None).await)?;
+    async fn correct(mut self: Box<Self>, bucket: &dyn Bucket, prefix: &ObjectPrefix) -> Result<Examined, BucketError> {
+        let bytes = unless_outage(bucket.get(&prefix.key(&self.entry.page_object()), None).await)?;
         self.corrected = bytes.ok().and_then(|bytes| Manifest::correct(&bytes));
         if self.corrected.is_some() {
             self.gaps.clear();

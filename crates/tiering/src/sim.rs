@@ -45,9 +45,9 @@ impl Bucket for MemoryBucket {
         })
     }
 
-    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
+    fn list<'a>(&'a self, object_prefix: &'a str) -> BucketFuture<'a, Vec<String>> {
         Box::pin(async move {
-            let prefix = if folder.is_empty() { String::new() } else { format!("{folder}/") };
+            let prefix = if object_prefix.is_empty() { String::new() } else { format!("{object_prefix}/") };
             Ok(self.objects.lock().keys().filter(|key| key.starts_with(&prefix)).cloned().collect())
         })
     }

@@ -6,10 +6,10 @@ use raftsman_metadata::RemoteLog;
 use raftsman_types::Offset;
 
 use crate::manifest::{Piece, manifest_object};
-use crate::object::{damaged, load_index, load_manifest, load_page};
+use crate::object::{corrupt, load_index, load_manifest, load_page};
 use crate::piece::{Aborted, Block, PieceIndex};
 use crate::transactions::OpenTransactions;
-use crate::{Bucket, BucketError, Folder};
+use crate::{Bucket, BucketError, ObjectPrefix};
 
 /// The most pieces of one log that are transferred at a time.
 const TRANSFERS: usize = 8;
@@ -18,7 +18,7 @@ const TRANSFERS: usize = 8;
 #[derive(Debug)]
 pub struct StoredLog<'a> {
     bucket: &'a dyn Bucket,
-    folder: Folder,
+    prefix: ObjectPrefix,
     start: Offset,
     pieces: Vec<Piece>,
     /// The pages, then the manifest.
@@ -29,7 +29,7 @@ pub struct StoredLog<'a> {
 #[derive(Debug)]
 pub struct Destination<'a> {
     pub bucket: &'a dyn Bucket,
-    pub folder: Folder,
+    pub prefix: ObjectPrefix,
     /// The keys that an interrupted restore has written.
     pub present: &'a BTreeSet<String>,
 }
@@ -46,13 +46,17 @@ impl<'a> StoredLog<'a> {
     /// Reads the manifest and its pages.
     ///
     /// # Errors
-    /// The bucket's, or `Damaged`.
-    pub async fn open(bucket: &'a dyn Bucket, folder: Folder, log: &RemoteLog) -> Result<StoredLog<'a>, BucketError> {
-        let mut stored = StoredLog { bucket, folder, start: log.start, pieces: Vec::new(), manifests: Vec::new() };
+    /// The bucket's, or `Corrupt`.
+    pub async fn open(
+        bucket: &'a dyn Bucket,
+        prefix: ObjectPrefix,
+        log: &RemoteLog,
+    ) -> Result<StoredLog<'a>, BucketError> {
+        let mut stored = StoredLog { bucket, prefix, start: log.start, pieces: Vec::new(), manifests: Vec::new() };
         let Some(object) = log.manifest.as_deref().map(manifest_object) else { return Ok(stored) };
-        for entry in load_manifest(bucket, stored.folder.key(&object)).await?.pieces {
+        for entry in load_manifest(bucket, stored.prefix.key(&object)).await?.pieces {
             if entry.is_page {
-                stored.pieces.extend(load_page(bucket, stored.folder.key(&entry.page_object())).await?.pieces);
+                stored.pieces.extend(load_page(bucket, stored.prefix.key(&entry.page_object())).await?.pieces);
                 stored.manifests.push(entry.page_object());
             } else {
                 stored.pieces.push(entry);
@@ -78,11 +82,11 @@ impl<'a> StoredLog<'a> {
     /// Reads a piece, without the batches that are wholly below the log's start.
     ///
     /// # Errors
-    /// The bucket's, or `Damaged`.
+    /// The bucket's, or `Corrupt`.
     pub async fn read(&self, piece: &Piece) -> Result<PieceContent, BucketError> {
-        let index = load_index(self.bucket, self.folder.key(&piece.index_object())).await?;
-        let key = self.folder.key(&piece.log_object());
-        let batches = self.check(piece, &index, &self.bucket.get(&key, None).await?).map_err(damaged(key))?;
+        let index = load_index(self.bucket, self.prefix.key(&piece.index_object())).await?;
+        let key = self.prefix.key(&piece.log_object());
+        let batches = self.check(piece, &index, &self.bucket.get(&key, None).await?).map_err(corrupt(key))?;
         Ok(PieceContent { batches, aborted: index.aborted })
     }
 
@@ -91,7 +95,7 @@ impl<'a> StoredLog<'a> {
     /// held while a piece is in memory.
     ///
     /// # Errors
-    /// Either bucket's, or `Damaged`.
+    /// Either bucket's, or `Corrupt`.
     pub async fn verify<T>(
         &self,
         copy_to: Option<&Destination<'_>>,
@@ -99,7 +103,7 @@ impl<'a> StoredLog<'a> {
     ) -> Result<Vec<Aborted>, BucketError> {
         let verify = async |piece| {
             let _turn = turn(piece).await;
-            let index = load_index(self.bucket, self.folder.key(&piece.index_object())).await?;
+            let index = load_index(self.bucket, self.prefix.key(&piece.index_object())).await?;
             let batches = self.verify_piece(piece, &index, copy_to).await?;
             Ok::<_, BucketError>((OpenTransactions::of_piece(&[batches], &index.aborted), index))
         };
@@ -114,12 +118,12 @@ impl<'a> StoredLog<'a> {
         let puts = stream::iter(self.pieces().iter().zip(indexes)).map(|(piece, mut index)| {
             index.aborted.extend(open.iter().filter(|open| open.first_offset < piece.end));
             index.aborted.sort_by_key(|aborted| aborted.last_offset);
-            async move { to.bucket.put(&to.folder.key(&piece.index_object()), vec![index.encode()]).await }
+            async move { to.bucket.put(&to.prefix.key(&piece.index_object()), vec![index.encode()]).await }
         });
         puts.buffer_unordered(TRANSFERS).try_collect::<()>().await?;
         for object in &self.manifests {
-            let manifest = load_manifest(self.bucket, self.folder.key(object)).await?;
-            to.bucket.put(&to.folder.key(object), vec![manifest.encode()]).await?;
+            let manifest = load_manifest(self.bucket, self.prefix.key(object)).await?;
+            to.bucket.put(&to.prefix.key(object), vec![manifest.encode()]).await?;
         }
         Ok(open)
     }
@@ -132,16 +136,16 @@ impl<'a> StoredLog<'a> {
     ) -> Result<Bytes, BucketError> {
         let object = piece.log_object();
         // A damaged copy is overwritten below.
-        if let Some(to) = copy_to.filter(|to| to.present.contains(&to.folder.key(&object)))
-            && let Ok(batches) = self.check(piece, index, &to.bucket.get(&to.folder.key(&object), None).await?)
+        if let Some(to) = copy_to.filter(|to| to.present.contains(&to.prefix.key(&object)))
+            && let Ok(batches) = self.check(piece, index, &to.bucket.get(&to.prefix.key(&object), None).await?)
         {
             return Ok(batches);
         }
-        let key = self.folder.key(&object);
+        let key = self.prefix.key(&object);
         let bytes = self.bucket.get(&key, None).await?;
-        let batches = self.check(piece, index, &bytes).map_err(damaged(key))?;
+        let batches = self.check(piece, index, &bytes).map_err(corrupt(key))?;
         if let Some(to) = copy_to {
-            to.bucket.put(&to.folder.key(&object), vec![bytes]).await?;
+            to.bucket.put(&to.prefix.key(&object), vec![bytes]).await?;
         }
         Ok(batches)
     }

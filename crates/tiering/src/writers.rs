@@ -46,7 +46,7 @@ pub enum WriterOrigin {
 }
 
 impl WriterMarker {
-    pub fn folder(cluster_id: &str) -> String {
+    pub fn prefix(cluster_id: &str) -> String {
         format!("{cluster_id}/writers")
     }
 
@@ -56,8 +56,8 @@ impl WriterMarker {
         let time = time.map_or_else(|| "none".to_owned(), |time| time.0.to_string());
         let writer = format!("{broker}.{broker_epoch}.{}.{}.{address}.{storage}", incarnation.0, directory.0);
         let suffix = if self.is_contested { "contested" } else { "writer" };
-        let (folder, version) = (WriterMarker::folder(cluster_id), position.version);
-        format!("{folder}/{writer}.{version}.{controller}.{epoch}.{time}.{id}.{suffix}")
+        let (prefix, version) = (WriterMarker::prefix(cluster_id), position.version);
+        format!("{prefix}/{writer}.{version}.{controller}.{epoch}.{time}.{id}.{suffix}")
     }
 
     /// `None` for a key that is not a marker's.

@@ -15,7 +15,7 @@ use crate::error::TlsError;
 use crate::identity::signing_key;
 
 /// A certificate authority with its private key.
-pub struct Authority {
+pub struct CertificateAuthority {
     certificate_pem: String,
     issuer: Issuer<'static, KeyPair>,
     expires_at: SystemTime,
@@ -32,16 +32,16 @@ pub fn days_from_now(days: u32) -> Range<SystemTime> {
     now - hour..now + hour * 24 * days
 }
 
-impl Authority {
-    pub fn create(name: &str, valid: Range<SystemTime>) -> Result<Authority, TlsError> {
+impl CertificateAuthority {
+    pub fn create(name: &str, valid: Range<SystemTime>) -> Result<CertificateAuthority, TlsError> {
         let mut params = params(name, &[], valid)?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(failed)?;
-        Authority::from_pem(&params.self_signed(&key).map_err(failed)?.pem(), &key.serialize_pem())
+        CertificateAuthority::from_pem(&params.self_signed(&key).map_err(failed)?.pem(), &key.serialize_pem())
     }
 
-    pub fn from_pem(certificate: &str, key: &str) -> Result<Authority, TlsError> {
+    pub fn from_pem(certificate: &str, key: &str) -> Result<CertificateAuthority, TlsError> {
         let der = CertificateDer::from_pem_slice(certificate.as_bytes())
             .map_err(|_| TlsError::new("the CA certificate is not PEM"))?;
         let key = KeyPair::from_pem(key).map_err(|_| TlsError::new("the CA key is not plain PKCS#8 in PEM"))?;
@@ -50,7 +50,7 @@ impl Authority {
             return Err(TlsError::new("the CA key does not belong to its certificate"));
         }
         let issuer = Issuer::from_ca_cert_der(&der, key).map_err(failed)?;
-        Ok(Authority { certificate_pem: certificate.to_owned(), issuer, expires_at: parsed.expires_at() })
+        Ok(CertificateAuthority { certificate_pem: certificate.to_owned(), issuer, expires_at: parsed.expires_at() })
     }
 
     pub fn certificate_pem(&self) -> &str {

@@ -11,7 +11,7 @@ use crate::store::{self, KeyEntry};
 use crate::{TlsError, TlsSettings};
 
 /// The longest string in Kafka's protocol.
-const VALUE_BYTES_MAX: usize = i16::MAX as usize;
+const MAX_VALUE_BYTES: usize = i16::MAX as usize;
 
 impl TlsSettings {
     /// Replaces the locations and passwords of the stores in `properties` with their unencrypted
@@ -21,7 +21,7 @@ impl TlsSettings {
     /// A store cannot be read.
     pub fn inline_stores(&self, properties: &mut BTreeMap<String, String>) -> Result<(), TlsError> {
         let mut replace = |prefixes: &[&str], values: &[(&str, String)]| {
-            if values.iter().all(|(_, value)| value.len() <= VALUE_BYTES_MAX) {
+            if values.iter().all(|(_, value)| value.len() <= MAX_VALUE_BYTES) {
                 properties.retain(|key, _| !prefixes.iter().any(|prefix| key.starts_with(prefix)));
                 properties.extend(values.iter().map(|(key, value)| ((*key).to_owned(), value.clone())));
             }
@@ -30,7 +30,7 @@ impl TlsSettings {
             let trusted = store::trusted(&store::read(settings)?, settings).map_err(|error| error.about(settings))?;
             let text = certificates(&trusted);
             // Without a location in `properties`, the client would trust the system's CAs instead.
-            if text.len() > VALUE_BYTES_MAX && settings.setting == JVM_TRUSTSTORE {
+            if text.len() > MAX_VALUE_BYTES && settings.setting == JVM_TRUSTSTORE {
                 return Err(
                     TlsError::new("the store is too large to send; set ssl.truststore.location").about(settings)
                 );

@@ -28,7 +28,7 @@ mod store;
 mod subject;
 mod trust;
 
-pub use authority::{Authority, Issued, days_from_now};
+pub use authority::{CertificateAuthority, Issued, days_from_now};
 pub use client::ClientTls;
 pub use error::TlsError;
 pub use explain::{Side, explain, explain_io};

@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_subject_that_no_rule_matches_is_refused() {
+    fn a_subject_that_no_rule_matches_is_rejected() {
         for rules in ["", "RULE:^CN=a$/a/"] {
             let error = MappingRules::parse(rules).unwrap().apply("CN=b").unwrap_err();
             assert!(error.to_string().starts_with("no rule applies to the subject CN=b"), "{error}");
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_rules_are_refused() {
+    fn malformed_rules_are_rejected() {
         for rules in
             ["default", "DEFAULTS", "RULE:a/b", "RULE:a/b/l", "RULE:a/b/LU", "RULE:(/b/", "RULE:a/$1/", "RULE:(a)/$/"]
         {

@@ -78,8 +78,8 @@ impl<C> Loaded<C> {
         let (settings, now) = (&self.inputs.settings, unix_time(SystemTime::now()));
         let any = |side, mut results: Vec<Result<(), rustls::Error>>| {
             results.sort_by_key(Result::is_ok);
-            let refused = |error| TlsError::new(format!("nodes would reject each other: {}", explain(&error, side)));
-            results.pop().unwrap_or(Ok(())).map_err(refused)
+            let rejected = |error| TlsError::new(format!("nodes would reject each other: {}", explain(&error, side)));
+            results.pop().unwrap_or(Ok(())).map_err(rejected)
         };
         let (trust, chains) = (self.inputs.trust()?, || self.identities.chains());
         any(Side::Client, chains().map(|(own, issuers)| trust.verify_server(own, issuers, now)).collect())?;

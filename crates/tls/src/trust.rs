@@ -100,14 +100,14 @@ impl Trust {
             return Ok(());
         }
         if !leaf.may(KeyUsage::digital_signature) {
-            return Err(refused(leaf, "lacks the key usage digitalSignature; have it issued with that"));
+            return Err(rejected(leaf, "lacks the key usage digitalSignature; have it issued with that"));
         }
         let is_for_others = |extension: &X509Extension<'_>| match extension.parsed_extension() {
             ParsedExtension::NSCertType(kind) => !(purpose.by_type)(kind),
             _ => false,
         };
         if leaf.extensions().iter().any(is_for_others) {
-            return Err(refused(leaf, "has a Netscape type that forbids this use; have it issued without nsCertType"));
+            return Err(rejected(leaf, "has a Netscape type that forbids this use; have it issued without nsCertType"));
         }
         match leaf.extended_key_usage().map_err(|_| CertificateError::BadEncoding)? {
             Some(usage) if !(purpose.by_usage)(usage.value) => return Err(CertificateError::InvalidPurpose.into()),
@@ -117,7 +117,7 @@ impl Trust {
             true => self.verify_directly_issued(leaf),
             false => self.verify_path(leaf, intermediates, now),
         };
-        verified.map_err(|error| self.unsupported(leaf, intermediates).map_or(error, |reason| refused(leaf, &reason)))
+        verified.map_err(|error| self.unsupported(leaf, intermediates).map_or(error, |reason| rejected(leaf, &reason)))
     }
 
     fn verify_path(
@@ -132,15 +132,15 @@ impl Trust {
         let path = path.map_err(|error| match error {
             webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => untrusted(leaf),
             webpki::Error::CertExpired { .. } | webpki::Error::CertNotValidYet { .. } => {
-                refused(leaf, "has an intermediate CA that has expired or is not valid yet; renew the chain")
+                rejected(leaf, "has an intermediate CA that has expired or is not valid yet; renew the chain")
             }
-            webpki::Error::NameConstraintViolation => refused(
+            webpki::Error::NameConstraintViolation => rejected(
                 leaf,
                 "violates its CA's name constraints, or has a constrained email address or URI; reissue it",
             ),
-            error => refused(leaf, &format!("has an invalid chain ({error}); check the chain with openssl verify")),
+            error => rejected(leaf, &format!("has an invalid chain ({error}); check the chain with openssl verify")),
         })?;
-        restrictions::check(&path).map_err(|reason| refused(leaf, reason))
+        restrictions::check(&path).map_err(|reason| rejected(leaf, reason))
     }
 
     fn verify_directly_issued(&self, leaf: &Certificate<'_>) -> Result<(), Error> {
@@ -161,7 +161,7 @@ impl Trust {
             _ => Ok(()),
         };
         leaf.extensions().iter().try_for_each(check)?;
-        restrictions::check(&[leaf]).map_err(|reason| refused(leaf, reason))
+        restrictions::check(&[leaf]).map_err(|reason| rejected(leaf, reason))
     }
 
     /// What a rejected chain has that Java supports, with the remedy. The text continues a sentence
@@ -258,11 +258,11 @@ fn untrusted(leaf: &Certificate<'_>) -> Error {
              (ssl.truststore.location)"
         ),
     };
-    refused(leaf, &reason)
+    rejected(leaf, &reason)
 }
 
 /// An error that names the certificate, which those of rustls do not.
-fn refused(leaf: &Certificate<'_>, reason: &str) -> Error {
+fn rejected(leaf: &Certificate<'_>, reason: &str) -> Error {
     let error = TlsError::new(format!("the peer's certificate {} {reason}", shortened(&leaf.subject_name())));
     CertificateError::Other(OtherError(Arc::new(error))).into()
 }

@@ -143,5 +143,5 @@ fn explained(error: ClientError) -> Failure {
         }
         _ => return error.into(),
     };
-    Failure::Said(format!("{error}: {why}"))
+    Failure::Message(format!("{error}: {why}"))
 }

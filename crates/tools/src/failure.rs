@@ -31,7 +31,7 @@ pub enum Failure {
     OutputClosed,
     /// Any other failure, with the command's own message.
     #[error("{0}")]
-    Said(String),
+    Message(String),
 }
 
 /// The client's message, and what may help.

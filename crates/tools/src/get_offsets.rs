@@ -63,7 +63,7 @@ async fn print_offsets(
     }
     if partitions.is_empty() {
         let words = "Error occurred: Could not match any topic-partitions with the specified filters";
-        return Err(Failure::Said(words.to_owned()));
+        return Err(Failure::Message(words.to_owned()));
     }
     // Kafka's order: by the texts, so that 10 comes before 2.
     let found: BTreeMap<String, _> = client
@@ -177,7 +177,7 @@ mod tests {
 
     #[test]
     fn rules_name_topics_and_partitions() {
-        for (text, allowed, refused) in [
+        for (text, allowed, rejected) in [
             ("orders", ("orders", 9), ("payments", 9)),
             ("ord.*:3", ("orders", 3), ("orders", 4)),
             ("orders:1-3", ("orders", 2), ("orders", 3)),
@@ -186,7 +186,7 @@ mod tests {
         ] {
             let rule = rule(text).unwrap();
             assert!(rule.allows(allowed.0, allowed.1), "{text}");
-            assert!(!rule.allows(refused.0, refused.1), "{text}");
+            assert!(!rule.allows(rejected.0, rejected.1), "{text}");
         }
         assert!(rule("orders:x").is_err());
     }

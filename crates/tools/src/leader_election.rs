@@ -40,19 +40,19 @@ pub struct LeaderElectionArguments {
 impl LeaderElectionArguments {
     /// The partitions, `None` for all.
     fn partitions(&self) -> Result<Option<Vec<TopicPartition>>, Failure> {
-        let refuse = |words: &str| Err(Failure::Usage(words.to_owned()));
+        let reject = |words: &str| Err(Failure::Usage(words.to_owned()));
         match (&self.topic, self.all_topic_partitions, &self.path_to_json_file) {
             (Some(topic), false, None) => match self.partition {
                 Some(partition) => Ok(Some(vec![TopicPartition { topic: topic.as_str().into(), partition }])),
-                None => refuse("Missing required option(s): partition"),
+                None => reject("Missing required option(s): partition"),
             },
-            _ if self.partition.is_some() => refuse("Option partition is only allowed if topic is used"),
+            _ if self.partition.is_some() => reject("Option partition is only allowed if topic is used"),
             (None, true, None) => Ok(None),
             (None, false, Some(path)) => {
                 let named = listed(&read_json(path)?);
                 named.map(Some).map_err(|reason| Failure::Usage(format!("{}: {reason}", path.display())))
             }
-            _ => refuse(
+            _ => reject(
                 "One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file",
             ),
         }
@@ -112,7 +112,7 @@ fn print_results(results: ByPartition<()>, election: ElectionType) -> Result<Exi
     }
     match failed.len() {
         0 => Ok(ExitCode::SUCCESS),
-        count => Err(Failure::Said(format!("{count} replica(s) could not be elected"))),
+        count => Err(Failure::Message(format!("{count} replica(s) could not be elected"))),
     }
 }
 

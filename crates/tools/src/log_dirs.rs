@@ -50,7 +50,7 @@ pub fn run(arguments: &LogDirsArguments) -> Result<ExitCode, Failure> {
         let present: BTreeSet<i32> = client.metadata().brokers.keys().copied().collect();
         let missing: BTreeSet<i32> = wanted.difference(&present).copied().collect();
         if !missing.is_empty() {
-            return Err(Failure::Said(format!(
+            return Err(Failure::Message(format!(
                 "ERROR: The given brokers do not exist from --broker-list: {}. Current existent brokers: {}",
                 list(&missing),
                 list(&present)

@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_is_no_id() {
+    fn rejects_what_is_no_id() {
         assert!("short".parse::<Uuid>().is_err());
         assert!("AAAAAAAAAAAAAAAAAAAA/Q".parse::<Uuid>().is_err());
     }

@@ -8,7 +8,7 @@ use rustix::io::Errno;
 
 use raftsman_testkit::try_wait_until;
 
-use super::{Nemesis, PATIENCE};
+use super::{Nemesis, WAIT_TIMEOUT};
 use crate::chaos::fault::{Disk, Target};
 use crate::chaos::workload::TOPIC;
 
@@ -29,7 +29,7 @@ impl Nemesis<'_> {
                 disk.add_fault(DiskFault::Stalled(DiskCall::Flush, DiskFiles::Logs));
                 sleep(long);
                 // On a busy machine the load may write nothing for a while.
-                let met = try_wait_until("a flush to meet the stall", PATIENCE, || disk.hits() > before);
+                let met = try_wait_until("a flush to meet the stall", WAIT_TIMEOUT, || disk.hits() > before);
                 disk.repair();
                 met?;
                 format!("flushes of node {target}'s logs stalled for {long:?}")
@@ -64,7 +64,7 @@ impl Nemesis<'_> {
         let unseen = self.duration(0..2_500);
         sleep(unseen);
         disk.repair();
-        self.cluster.node(target).stop(PATIENCE);
+        self.cluster.node(target).stop(WAIT_TIMEOUT);
         self.cluster.node(target).start();
         Ok(format!("flushes of node {target}'s logs failed, relieved after {relieved:?}, restarted {unseen:?} later"))
     }
@@ -84,8 +84,8 @@ impl Nemesis<'_> {
         disk.add_fault(DiskFault::Failing(DiskCall::Flush, DiskFiles::Metadata, Errno::IO));
         let took = self.create_topic_beside();
         let node = self.cluster.node(target);
-        try_wait_until(&format!("node {target} to end"), PATIENCE, || !node.is_running())?;
-        let status = node.wait_for_exit(PATIENCE);
+        try_wait_until(&format!("node {target} to end"), WAIT_TIMEOUT, || !node.is_running())?;
+        let status = node.wait_for_exit(WAIT_TIMEOUT);
         if status.code() != Some(1) {
             return Err(format!("node {target} ended with {status} instead of saying why"));
         }
@@ -100,7 +100,7 @@ impl Nemesis<'_> {
 
     /// Waits until a node leads no partition of the topic and is in none of its ISRs.
     fn wait_until_relieved(&self, node: i32) -> Result<(), String> {
-        try_wait_until(&format!("node {node} to be relieved"), PATIENCE, || {
+        try_wait_until(&format!("node {node} to be relieved"), WAIT_TIMEOUT, || {
             let described = self.runtime.block_on(self.client.describe_topics(Some(&[TOPIC])));
             let is_relieved = |metadata: Metadata| {
                 let partitions = &metadata.topics.get(TOPIC)?.partitions;

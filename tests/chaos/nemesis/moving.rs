@@ -10,7 +10,7 @@ use rustix::process::Signal;
 
 use raftsman_testkit::try_wait_until;
 
-use super::{Nemesis, PATIENCE};
+use super::{Nemesis, WAIT_TIMEOUT};
 use crate::chaos::workload::TOPIC;
 
 type Moves = Vec<(TopicPartition, Option<Vec<i32>>)>;
@@ -37,7 +37,7 @@ impl Nemesis<'_> {
             let cancelled: Moves = moves.iter().map(|(at, _)| (at.clone(), None)).collect();
             self.ask_for(&cancelled)?;
         }
-        try_wait_until("every move to end", PATIENCE, || {
+        try_wait_until("every move to end", WAIT_TIMEOUT, || {
             self.runtime.block_on(self.client.list_reassignments()).is_ok_and(|moving| moving.is_empty())
         })?;
         let end = if is_cancelled { ", then cancelled" } else { "" };
@@ -64,7 +64,7 @@ impl Nemesis<'_> {
 
     /// Repeats the request until the cluster answers. That a move is over already is no error.
     fn ask_for(&self, moves: &Moves) -> Result<(), String> {
-        try_wait_until("the moves to be accepted", PATIENCE, || {
+        try_wait_until("the moves to be accepted", WAIT_TIMEOUT, || {
             self.runtime.block_on(self.client.alter_reassignments(moves)).is_ok_and(|results| {
                 results.values().all(|result| {
                     result

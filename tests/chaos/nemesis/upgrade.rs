@@ -7,8 +7,8 @@ use raftsman_types::ErrorCode;
 
 use raftsman_testkit::{try_wait_until, try_wait_until_some};
 
-use super::{Nemesis, PATIENCE};
-use crate::chaos::workload::impatient;
+use super::{Nemesis, WAIT_TIMEOUT};
+use crate::chaos::workload::short_timeout;
 
 const TOPIC_RESOURCE: i8 = 2;
 /// The feature that enables records which released versions cannot replay.
@@ -34,7 +34,7 @@ impl Nemesis<'_> {
         let released = self.records_feature(&self.cluster.bootstrap_servers(), "its features", |_| true)?;
         for id in &ids {
             let node = self.cluster.node(*id);
-            node.stop(PATIENCE);
+            node.stop(WAIT_TIMEOUT);
             node.run_program(None);
             node.start();
             self.wait_for_full_isr()?;
@@ -54,7 +54,7 @@ impl Nemesis<'_> {
         }
         self.restart_in_turn()?;
         let tools = self.cluster.tools();
-        let healthy = try_wait_until("a healthy cluster", PATIENCE, || tools.run("health", &[]).is_ok());
+        let healthy = try_wait_until("a healthy cluster", WAIT_TIMEOUT, || tools.run("health", &[]).is_ok());
         for node in &self.cluster.nodes {
             if let Some(line) = FALSE_ALARMS.iter().find_map(|alarm| node.lines_with(&[alarm]).pop()) {
                 return Err(format!("node {} has raised a false alarm: {line}", node.id));
@@ -66,17 +66,17 @@ impl Nemesis<'_> {
     /// Asks an upgraded node to finalize the level of new records, and checks whether that is
     /// allowed.
     fn finalize(&self, server: &str, level: i16, is_allowed: bool) -> Result<(), String> {
-        let client = self.cluster.access().at(server).client(impatient()).map_err(|error| error.to_string())?;
+        let client = self.cluster.access().at(server).client(short_timeout()).map_err(|error| error.to_string())?;
         let update = [FeatureUpdate { name: RECORDS.to_owned(), level, upgrade: FeatureUpgrade::Upgrade }];
         let what = format!("{server} to finalize {RECORDS}");
         if is_allowed {
             return self.persist(&what, None, async || client.update_features(&update, false).await);
         }
         // The first release does not know the request.
-        let refusals = [Some(ErrorCode::InvalidUpdateVersion), Some(ErrorCode::UnsupportedVersion)];
-        let decided = try_wait_until_some(&what, PATIENCE, || {
+        let rejections = [Some(ErrorCode::InvalidUpdateVersion), Some(ErrorCode::UnsupportedVersion)];
+        let decided = try_wait_until_some(&what, WAIT_TIMEOUT, || {
             let result = self.runtime.block_on(client.update_features(&update, false));
-            result.as_ref().err().is_none_or(|error| refusals.contains(&error.code())).then_some(result)
+            result.as_ref().err().is_none_or(|error| rejections.contains(&error.code())).then_some(result)
         })?;
         match decided {
             Ok(()) => Err(format!("{RECORDS} was finalized while nodes of the release still run")),
@@ -91,8 +91,8 @@ impl Nemesis<'_> {
         what: &str,
         is_expected: impl Fn(&FeatureDescription) -> bool,
     ) -> Result<FeatureDescription, String> {
-        let client = self.cluster.access().at(server).client(impatient()).map_err(|error| error.to_string())?;
-        try_wait_until_some(&format!("{server} to show {what}"), PATIENCE, || {
+        let client = self.cluster.access().at(server).client(short_timeout()).map_err(|error| error.to_string())?;
+        try_wait_until_some(&format!("{server} to show {what}"), WAIT_TIMEOUT, || {
             let described = self.runtime.block_on(client.describe_features()).ok()?;
             Some(described.features.get(RECORDS).copied().unwrap_or_default()).filter(&is_expected)
         })
@@ -102,7 +102,7 @@ impl Nemesis<'_> {
     /// Also looks up the coordinator of a new group.
     fn administer(&self, server: &str, name: &str) -> Result<(), String> {
         // A client that has not connected yet knows only this server.
-        let client = self.cluster.access().at(server).client(impatient()).map_err(|error| error.to_string())?;
+        let client = self.cluster.access().at(server).client(short_timeout()).map_err(|error| error.to_string())?;
         let topic =
             NewTopic { name: name.to_owned(), partitions: Some(1), replication_factor: Some(3), ..NewTopic::default() };
         let at = |what: &str| format!("{server} to {what} {name}");
@@ -113,7 +113,7 @@ impl Nemesis<'_> {
             client.create_partitions(name, 2).await
         })?;
         self.persist(&at("change settings of"), None, async || set_retention(&client, name).await)?;
-        try_wait_until_some(&at("show the settings of"), PATIENCE, || {
+        try_wait_until_some(&at("show the settings of"), WAIT_TIMEOUT, || {
             let settings = self.runtime.block_on(client.describe_topic_configs(&[name])).ok()?;
             settings
                 .concat()
@@ -133,7 +133,7 @@ impl Nemesis<'_> {
         call: impl AsyncFn() -> Result<(), ClientError>,
     ) -> Result<(), String> {
         let mut last = None;
-        let outcome = try_wait_until_some(what, PATIENCE, || match self.runtime.block_on(call()) {
+        let outcome = try_wait_until_some(what, WAIT_TIMEOUT, || match self.runtime.block_on(call()) {
             Ok(()) => Some(()),
             Err(error) if last.is_some() && done.is_some() && error.code() == done => Some(()),
             Err(error) => {
@@ -154,8 +154,8 @@ async fn set_retention(client: &Client, topic: &str) -> Result<(), ClientError> 
         configs: vec![config],
     };
     let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
-    let answer = client.any_connection().await?.request(&request, 1).await?;
-    match answer.responses.first().map(|response| ErrorCode::from_code(response.error_code)) {
+    let reply = client.any_connection().await?.request(&request, 1).await?;
+    match reply.responses.first().map(|response| ErrorCode::from_code(response.error_code)) {
         Some(ErrorCode::None) => Ok(()),
         code => {
             Err(ClientError::Server { code: code.unwrap_or(ErrorCode::UnknownServerError), message: topic.to_owned() })

@@ -19,7 +19,7 @@ pub struct Operator {
     /// The second cluster, if links are among the operations.
     pub standby: Option<Requests>,
     /// The folder of the [`Machines`].
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     /// The model of each partition.
     pub topics: BTreeMap<Topic, Vec<Model>>,
     pub offsets: CommittedOffsets,
@@ -37,7 +37,7 @@ impl Operator {
         Operator {
             requests: Requests::new(machines.cluster.access()),
             standby: machines.standby.as_ref().map(|cluster| Requests::new(cluster.access())),
-            folder: machines.folder.path().to_owned(),
+            directory: machines.directory.path().to_owned(),
             topics: BTreeMap::new(),
             offsets: CommittedOffsets::default(),
             deleted: Vec::new(),
@@ -97,7 +97,7 @@ impl Operator {
                 client.topic(topic).await?;
                 for (at, state) in partitions(topic, describe(client, topic).await?.partitions) {
                     for node in state.replicas {
-                        let path = log_directory(&self.folder, node, disk).display().to_string();
+                        let path = log_directory(&self.directory, node, disk).display().to_string();
                         all(client.alter_replica_log_dirs(node, &[(at.clone(), path)]).await?)?;
                     }
                 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, try_wait_until, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, try_wait_until, wait_until};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -53,33 +53,33 @@ pub struct Machines {
     /// By node and disk. Empty unless disks are to fill up.
     small_disks: Vec<[SmallDisk; 2]>,
     /// Contains the disks, the metadata directories and the bucket.
-    pub folder: TempDir,
+    pub directory: TempDir,
 }
 
-pub fn log_directory(folder: &Path, node: i32, disk: usize) -> PathBuf {
-    mount_point(folder, node, disk).join("data")
+pub fn log_directory(directory: &Path, node: i32, disk: usize) -> PathBuf {
+    mount_point(directory, node, disk).join("data")
 }
 
-pub fn bucket_url(folder: &Path) -> String {
-    format!("file://{}/bucket", folder.display())
+pub fn bucket_url(directory: &Path) -> String {
+    format!("file://{}/bucket", directory.display())
 }
 
-fn mount_point(folder: &Path, node: i32, disk: usize) -> PathBuf {
-    folder.join(format!("disk-{node}-{disk}"))
+fn mount_point(directory: &Path, node: i32, disk: usize) -> PathBuf {
+    directory.join(format!("disk-{node}-{disk}"))
 }
 
-pub fn metadata_directory(folder: &Path, node: i32) -> PathBuf {
-    folder.join(format!("metadata-{node}"))
+pub fn metadata_directory(directory: &Path, node: i32) -> PathBuf {
+    directory.join(format!("metadata-{node}"))
 }
 
 impl Machines {
     pub fn start(default_policy: &str, operations: &[Operation]) -> Machines {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        fs::create_dir(folder.path().join("bucket")).expect("a folder can be made");
+        let directory = tempfile::tempdir().expect("a temporary folder can be made");
+        fs::create_dir(directory.path().join("bucket")).expect("a folder can be made");
         let has_clocks = operations.contains(&Operation::ClockJump);
         let options =
             ClusterOptions { has_clocks, ends_with_thread: true, ..ClusterOptions::new(NODES.len(), SETTINGS) };
-        let mount = |node| DISKS.map(|disk| SmallDisk::mount(&mount_point(folder.path(), node, disk), 64));
+        let mount = |node| DISKS.map(|disk| SmallDisk::mount(&mount_point(directory.path(), node, disk), 64));
         let small_disks = if operations.contains(&Operation::FullDisk) { NODES.map(mount).into() } else { Vec::new() };
         let has_links = operations.iter().any(|it| matches!(it, Operation::LinkPromote | Operation::LinkFailover));
         let standby = has_links.then(|| {
@@ -88,12 +88,12 @@ impl Machines {
             );
             ProcessCluster::start(&ClusterOptions { ends_with_thread: true, ..ClusterOptions::new(1, &local) })
         });
-        let mut machines = Machines { cluster: ProcessCluster::prepare(&options), standby, small_disks, folder };
+        let mut machines = Machines { cluster: ProcessCluster::prepare(&options), standby, small_disks, directory };
         for id in NODES {
             machines.list_disks(id, &DISKS);
-            let (node, folder) = (machines.cluster.node(id), machines.folder.path());
-            node.set("metadata.log.dir", &metadata_directory(folder, id).display().to_string());
-            node.set("remote.storage.url", &bucket_url(folder));
+            let (node, directory) = (machines.cluster.node(id), machines.directory.path());
+            node.set("metadata.log.dir", &metadata_directory(directory, id).display().to_string());
+            node.set("remote.storage.url", &bucket_url(directory));
             node.set("log.cleanup.policy", default_policy);
         }
         machines.cluster.start_nodes();
@@ -115,7 +115,7 @@ impl Machines {
             Fault::Down { node, stop } => self.stop(&[node], stop),
             Fault::MissingDisk { node, disk, absence, stop } => {
                 self.stop(&[node], stop);
-                let path = log_directory(self.folder.path(), node, disk);
+                let path = log_directory(self.directory.path(), node, disk);
                 fs::rename(&path, path.with_extension("away")).expect("the directory can be renamed");
                 match absence {
                     Absence::Unlisted => self.list_disks(node, &[1 - disk]),
@@ -135,7 +135,7 @@ impl Machines {
             Fault::AllDisksLost | Fault::Snapshot { .. } => {}
             Fault::Restart { after_ms, .. } => std::thread::sleep(Duration::from_millis(*after_ms)),
             Fault::RestoreSnapshot { .. } | Fault::LostTail { .. } => {
-                wait_until("the actions", PATIENCE, are_actions_done)
+                wait_until("the actions", WAIT_TIMEOUT, are_actions_done)
             }
             _ => {
                 std::thread::sleep(FAULT_DURATION);
@@ -147,7 +147,7 @@ impl Machines {
             Fault::Restart { ref nodes, stop, .. } => self.stop(nodes, stop),
             Fault::MissingDisk { node, disk, absence, stop } => {
                 self.stop(&[node], stop);
-                let path = log_directory(self.folder.path(), node, disk);
+                let path = log_directory(self.directory.path(), node, disk);
                 match absence {
                     Absence::Unlisted => self.list_disks(node, &DISKS),
                     Absence::Unreadable => fs::remove_file(&path).expect("the file can be removed"),
@@ -174,8 +174,8 @@ impl Machines {
     pub fn replace_all_disks(&mut self) {
         self.cluster.kill_all_at_once();
         for node in NODES {
-            let logs = DISKS.map(|disk| log_directory(self.folder.path(), node, disk));
-            for path in logs.into_iter().chain([metadata_directory(self.folder.path(), node)]) {
+            let logs = DISKS.map(|disk| log_directory(self.directory.path(), node, disk));
+            for path in logs.into_iter().chain([metadata_directory(self.directory.path(), node)]) {
                 fs::remove_dir_all(path).expect("the directory can be removed");
             }
         }
@@ -188,12 +188,12 @@ impl Machines {
             self.cluster.node(*node).signal(if stop == Stop::Clean { Signal::TERM } else { Signal::KILL });
         }
         for node in nodes {
-            self.cluster.node(*node).wait_for_exit(PATIENCE);
+            self.cluster.node(*node).wait_for_exit(WAIT_TIMEOUT);
         }
     }
 
     fn list_disks(&mut self, node: i32, disks: &[usize]) {
-        let paths = disks.iter().map(|disk| log_directory(self.folder.path(), node, *disk).display().to_string());
+        let paths = disks.iter().map(|disk| log_directory(self.directory.path(), node, *disk).display().to_string());
         self.cluster.node(node).set("log.dirs", &Vec::from_iter(paths).join(","));
     }
 

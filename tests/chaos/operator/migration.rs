@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
@@ -225,7 +225,7 @@ impl Migration {
     /// Tries a promotion that may have to fail, and cancels it if it does.
     fn attempt(&self) {
         let side = &self.destination.side;
-        match side.try_run(&format!("link promote {LINK} --timeout-ms {}", PATIENCE.as_millis())) {
+        match side.try_run(&format!("link promote {LINK} --timeout-ms {}", WAIT_TIMEOUT.as_millis())) {
             Ok(_) => self.check(|_| true),
             Err(_) if side.run("link list").contains("promoting") => self.link("resume"),
             Err(_) => {}
@@ -260,7 +260,7 @@ impl Migration {
         }
         for (id, name) in &self.schemas {
             let mut schema = (503, serde_json::Value::Null);
-            wait_until("the registry to load", PATIENCE, || {
+            wait_until("the registry to load", WAIT_TIMEOUT, || {
                 schema = self.destination.registry.ask(1, "GET", &format!("/schemas/ids/{id}"), "");
                 schema.0 < 500
             });

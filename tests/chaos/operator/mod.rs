@@ -56,12 +56,12 @@ fn run(seed: u64, operations: &[Operation]) {
         }
     }));
     if let Err(panic) = result {
-        let folder = target().join(format!("chaos/operator-{seed}-{}", std::process::id()));
+        let directory = target().join(format!("chaos/operator-{seed}-{}", std::process::id()));
         machines.cluster.nodes.iter_mut().for_each(|node| node.kill());
         let mut copy = Command::new("cp");
-        copy.arg("-a").arg(machines.folder.path()).arg(folder.join("data"));
-        match machines.cluster.keep_logs(&folder).and_then(|()| copy.status()) {
-            Ok(_) => println!("The nodes' logs and data are in {}", folder.display()),
+        copy.arg("-a").arg(machines.directory.path()).arg(directory.join("data"));
+        match machines.cluster.keep_logs(&directory).and_then(|()| copy.status()) {
+            Ok(_) => println!("The nodes' logs and data are in {}", directory.display()),
             Err(error) => println!("The nodes' logs and data cannot be kept: {error}"),
         }
         println!("Repeat the run with: {}", command(seed, operations));

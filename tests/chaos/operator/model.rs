@@ -309,13 +309,13 @@ mod tests {
     #[test]
     fn only_the_policy_and_delete_records_remove_records() {
         let week = Policy { retention_days: Some(7), ..Policy::KEEP };
-        for (policy, allowed, refused) in [
+        for (policy, allowed, rejected) in [
             (Policy::KEEP, &[0, 1, 2, 3][..], &[1, 2, 3][..]),
             (week, &[2, 3], &[3]),
             (Policy::COMPACT, &[2], &[3]),
             (Policy::COMPACT, &[1, 2, 3], &[1, 2]),
         ] {
-            assert!(allows(&model(policy, None), allowed) && !allows(&model(policy, None), refused), "{policy:?}");
+            assert!(allows(&model(policy, None), allowed) && !allows(&model(policy, None), rejected), "{policy:?}");
         }
         let mut model = model(Policy::KEEP, None);
         model.delete_before(1);

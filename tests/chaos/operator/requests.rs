@@ -9,7 +9,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use raftsman_records::split_batches;
-use raftsman_testkit::{Access, PATIENCE, Tools, timed_out};
+use raftsman_testkit::{Access, Tools, WAIT_TIMEOUT, timed_out};
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::runtime::{Builder, Runtime};
 
@@ -74,9 +74,9 @@ impl Requests {
     pub fn retry<T>(&self, what: &str, attempt: impl AsyncFn(&Client) -> Attempt<T>) -> T {
         let began = Instant::now();
         loop {
-            match self.runtime.block_on(attempt(&self.client(PATIENCE / 4))) {
+            match self.runtime.block_on(attempt(&self.client(WAIT_TIMEOUT / 4))) {
                 Ok(result) => return result,
-                Err(error) => assert!(began.elapsed() < PATIENCE, "{}: {error}", timed_out(what, PATIENCE)),
+                Err(error) => assert!(began.elapsed() < WAIT_TIMEOUT, "{}: {error}", timed_out(what, WAIT_TIMEOUT)),
             }
             std::thread::sleep(RETRY_BACKOFF);
         }
@@ -91,7 +91,7 @@ impl Requests {
         self.retry(&format!("a read of {partition} ({isolation:?}) up to offset {end}"), async |client| {
             let (mut records, began) = (Records::new(), Instant::now());
             let mut from = list_offset(client, partition, OffsetAt::Earliest).await?;
-            while began.elapsed() < PATIENCE / 4 {
+            while began.elapsed() < WAIT_TIMEOUT / 4 {
                 let read_committed = isolation == Isolation::Committed;
                 let request = ReadRequest { from, max_bytes: FETCH_BYTES, max_wait: RETRY_BACKOFF, read_committed };
                 let read = client.read_records(partition, request).await?;
@@ -112,8 +112,8 @@ impl Requests {
             let connection = client.connection(node, Lane::Fetch).await?;
             let (mut records, mut from) = (Records::new(), start.max(replica_start(&connection, partition).await?));
             while from < end {
-                let answer = connection.request(&fetch(partition, from), FETCH_VERSION).await?;
-                let data = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
+                let response = connection.request(&fetch(partition, from), FETCH_VERSION).await?;
+                let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
                 let data = data.ok_or("the answer has no partition")?;
                 let mut next = from;
                 for batch in data.records.into_iter().flat_map(|bytes| split_batches(bytes.into_contiguous(), false)) {
@@ -142,8 +142,8 @@ async fn replica_start(connection: &Connection, partition: &TopicPartition) -> A
     }];
     let topics = vec![ListOffsetsTopic { name: Str::copy_from(&partition.topic), partitions }];
     let request = ListOffsetsRequest { replica_id: DEBUGGING_REPLICA_ID, topics, ..Default::default() };
-    let answer = connection.request(&request, LIST_OFFSETS_VERSION).await?;
-    Ok(answer.topics.iter().flat_map(|topic| &topic.partitions).next().ok_or("the answer has no partition")?.offset)
+    let response = connection.request(&request, LIST_OFFSETS_VERSION).await?;
+    Ok(response.topics.iter().flat_map(|topic| &topic.partitions).next().ok_or("the answer has no partition")?.offset)
 }
 
 fn fetch(partition: &TopicPartition, fetch_offset: i64) -> FetchRequest {

@@ -1,7 +1,7 @@
 //! Restores of one topic and of the whole cluster.
 
 use raftsman_client::OffsetAt;
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 
 use super::actions::Operator;
 use super::checks::check_leader;
@@ -16,7 +16,7 @@ impl Operator {
     /// hold the backup back; then one copy is enough.
     pub fn restore_copy(&mut self, topic: Topic) {
         let cluster_id = self.wait_for_backup();
-        wait_until(&format!("a backup of all records of {topic}"), PATIENCE, || {
+        wait_until(&format!("a backup of all records of {topic}"), WAIT_TIMEOUT, || {
             let name = format!("{topic}-copy-{}", self.next_id());
             self.requests.retry("a restore", async |_| self.restore(&cluster_id, &["--topic", topic, "--as", &name]));
             let ends = Vec::from_iter(self.check_restored(topic, &name).iter().map(Model::end));
@@ -59,7 +59,7 @@ impl Operator {
     }
 
     fn restore(&self, cluster_id: &str, arguments: &[&str]) -> Attempt<String> {
-        let source = ["--from", &bucket_url(&self.folder), &format!("--cluster-id={cluster_id}")];
+        let source = ["--from", &bucket_url(&self.directory), &format!("--cluster-id={cluster_id}")];
         Ok(self.requests.tools.run("restore", &[&source, arguments].concat())?)
     }
 

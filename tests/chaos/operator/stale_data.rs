@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use raftsman_testkit::{PATIENCE, Tools, execute, try_wait_until, wait_until_some};
+use raftsman_testkit::{Tools, WAIT_TIMEOUT, execute, try_wait_until, wait_until_some};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
 
 use super::machines::{FAULT_DURATION, Machines, log_directory, metadata_directory};
@@ -34,7 +34,7 @@ impl Machines {
     /// continue in a term that the stopped one does not know.
     pub fn stop_other_voter(&mut self, node: i32, stop: Stop) {
         let tools = self.cluster.tools();
-        let active = wait_until_some("an active controller", PATIENCE, || {
+        let active = wait_until_some("an active controller", WAIT_TIMEOUT, || {
             tools.ask(async |client| client.describe_quorum().await).ok().map(|quorum| quorum.leader_id)
         });
         self.stop(&[if active == node { node % 3 + 1 } else { active }], stop);
@@ -67,7 +67,7 @@ impl Machines {
 
     /// Truncates files of a stopped node to a percentage of their content.
     pub fn cut_tails(&self, node: i32, tail: Tail, percent: usize) {
-        let disks = DISKS.map(|disk| log_directory(self.folder.path(), node, disk));
+        let disks = DISKS.map(|disk| log_directory(self.directory.path(), node, disk));
         let (directories, is_wanted): (Vec<PathBuf>, fn(&str) -> bool) = match tail {
             Tail::Journal => (disks.into(), |name| name.starts_with("raftsman-journal-")),
             Tail::Segment => {
@@ -119,8 +119,8 @@ impl Machines {
     }
 
     fn directories(&self, node: i32, which: Directories) -> Vec<PathBuf> {
-        let disk = |disk| log_directory(self.folder.path(), node, disk);
-        let metadata = metadata_directory(self.folder.path(), node);
+        let disk = |disk| log_directory(self.directory.path(), node, disk);
+        let metadata = metadata_directory(self.directory.path(), node);
         match which {
             Directories::All => DISKS.map(disk).into_iter().chain([metadata]).collect(),
             Directories::Disk(index) => vec![disk(index)],
@@ -130,8 +130,8 @@ impl Machines {
 
     /// The place of a directory's snapshot, which is not on a disk that may fill up.
     fn snapshot_of(&self, directory: &Path) -> PathBuf {
-        let relative = directory.strip_prefix(self.folder.path()).expect("all directories are in one folder");
-        self.folder.path().join("snapshots").join(relative)
+        let relative = directory.strip_prefix(self.directory.path()).expect("all directories are in one folder");
+        self.directory.path().join("snapshots").join(relative)
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use raftsman_client::{
     ClientError, Delivery, Producer, ProducerOptions, ProducerRecord, TransactionOptions, TransactionalProducer,
 };
-use raftsman_testkit::{PATIENCE, timed_out};
+use raftsman_testkit::{WAIT_TIMEOUT, timed_out};
 use raftsman_types::TopicPartition;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
@@ -57,7 +57,7 @@ impl Write {
 
     pub fn send(self, requests: &Requests) -> Records {
         succeeded(requests.runtime.block_on(async {
-            let (producer, mut deliveries) = (Producer::new(requests.client(PATIENCE), options()), Vec::new());
+            let (producer, mut deliveries) = (Producer::new(requests.client(WAIT_TIMEOUT), options()), Vec::new());
             for record in self.records() {
                 deliveries.push(producer.send(record).await?);
             }
@@ -72,7 +72,7 @@ fn options() -> ProducerOptions {
 
 fn succeeded<T>(result: Result<T, ClientError>) -> T {
     result.unwrap_or_else(|error| match error {
-        ClientError::TimedOut { .. } => panic!("{}: {error}", timed_out("a producer", PATIENCE)),
+        ClientError::TimedOut { .. } => panic!("{}: {error}", timed_out("a producer", WAIT_TIMEOUT)),
         _ => panic!("a producer failed: {error}"),
     })
 }
@@ -94,7 +94,7 @@ impl OpenTransaction {
         let ((commands, mut inbox), (outbox, results)) = (unbounded_channel(), unbounded_channel());
         let (transactional_id, timeout) = (format!("producer-{producer}"), Duration::from_hours(48));
         let options = TransactionOptions { transactional_id, timeout, producer: options() };
-        let starting = TransactionalProducer::start(requests.client(PATIENCE), options);
+        let starting = TransactionalProducer::start(requests.client(WAIT_TIMEOUT), options);
         let mut producer = succeeded(requests.runtime.block_on(starting));
         requests.runtime.spawn(async move {
             let running = async {

@@ -19,8 +19,8 @@ use tokio::task::JoinHandle;
 use super::produce::{SentRecords, Writers};
 use super::transactions::{expected, start};
 use super::{
-    Coordinated, GROUP, PARTITIONS, READ_PATIENCE, TOPIC, Waits, Workload, WorkloadResult, ended, impatient,
-    is_worth_a_try, judge, read_back,
+    Coordinated, GROUP, PARTITIONS, READ_TIMEOUT, TOPIC, Waits, Workload, WorkloadResult, ended, is_worth_a_try, judge,
+    read_back, short_timeout,
 };
 
 const COPIES: &str = "copies";
@@ -30,7 +30,7 @@ const MEMBERS: usize = 2;
 const POLL: Duration = Duration::from_millis(50);
 /// The lowest value that brokers accept (`group.min.session.timeout.ms`).
 const SESSION: Duration = Duration::from_secs(6);
-const PATIENCE: Duration = Duration::from_secs(150);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(150);
 
 pub struct CopyWorkload {
     access: Access,
@@ -49,7 +49,7 @@ impl CopyWorkload {
     /// The topic for the copies cannot be created.
     pub fn start(access: &Access, runtime: &Handle) -> Result<CopyWorkload, String> {
         Tools::at(access).create_topic(COPIES, PARTITIONS as usize, 3);
-        let client = access.client(impatient()).map_err(|error| error.to_string())?;
+        let client = access.client(short_timeout()).map_err(|error| error.to_string())?;
         runtime.block_on(client.topic(COPIES)).map_err(|error| error.to_string())?;
         let waits = Waits::of(PARTITIONS as usize);
         let writers = Writers::start(access, runtime, PARTITIONS, PACE, None);
@@ -78,14 +78,14 @@ impl Workload for CopyWorkload {
         let mut history = History::default();
         log.iter().for_each(|record| history.ack(record.partition, record.name.clone()));
         let mut copies: Result<Vec<Found>, String> = Err("never read".to_owned());
-        let copied = try_wait_until("every record to be copied", PATIENCE, || {
-            let read = self.runtime.block_on(read_committed_log(&self.access, COPIES, PARTITIONS, READ_PATIENCE));
+        let copied = try_wait_until("every record to be copied", WAIT_TIMEOUT, || {
+            let read = self.runtime.block_on(read_committed_log(&self.access, COPIES, PARTITIONS, READ_TIMEOUT));
             copies = read.map_err(|error| format!("the copies cannot be read: {error}"));
             copies.as_ref().is_ok_and(|copies| copies.len() >= log.len())
         });
         self.stop.store(true, Ordering::Relaxed);
         let mut faults: Vec<String> = copied.err().into_iter().collect();
-        faults.extend(ended(&self.runtime, self.tasks, PATIENCE)?);
+        faults.extend(ended(&self.runtime, self.tasks, WAIT_TIMEOUT)?);
         let copies = copies?;
         let verdict = history.judge(&copies);
         let mut evidence = judged.evidence.clone();
@@ -101,7 +101,7 @@ impl Workload for CopyWorkload {
 /// would.
 async fn copy_until_stopped(access: Access, number: usize, stop: Arc<AtomicBool>) -> Result<(), String> {
     while !stop.load(Ordering::Relaxed) {
-        let client = match access.connect(impatient()).await {
+        let client = match access.connect(short_timeout()).await {
             Ok(client) => client,
             Err(_) => {
                 tokio::time::sleep(POLL).await;
@@ -174,7 +174,7 @@ async fn copy_all(
 
 /// Measures how long it takes until copies can be read.
 async fn watch(access: Access, written: SentRecords, stop: Arc<AtomicBool>, waits: Waits) -> Result<(), String> {
-    let client = access.client(impatient()).map_err(|error| error.to_string())?;
+    let client = access.client(short_timeout()).map_err(|error| error.to_string())?;
     let options = ConsumerOptions { read_committed: true, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(client, options);
     let at = |partition| (TopicPartition { topic: COPIES.into(), partition }, StartAt::Earliest);

@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 
 use super::produce::{PACE, SentRecords, Writers};
 use super::{
-    Coordinated, GROUP, PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, ended, impatient, judge, read_back,
+    Coordinated, GROUP, PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, ended, judge, read_back, short_timeout,
     until_stopped,
 };
 
@@ -22,7 +22,7 @@ const POLL: Duration = Duration::from_millis(100);
 const COMMIT_EVERY: Duration = Duration::from_millis(250);
 /// The lowest value that brokers accept (`group.min.session.timeout.ms`).
 const SESSION: Duration = Duration::from_secs(6);
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub struct GroupWorkload {
     access: Access,
@@ -67,10 +67,11 @@ impl Workload for GroupWorkload {
         let written = self.writers.finish(&self.runtime)?;
         let log = read_back(&self.runtime, &self.access, PARTITIONS)?;
         // If this fails, the verdict lists the records that were not read.
-        let read = try_wait_until("the group to read everything", PATIENCE, || written.history().reads().has_all(&log));
+        let read =
+            try_wait_until("the group to read everything", WAIT_TIMEOUT, || written.history().reads().has_all(&log));
         self.stop.store(true, Ordering::Relaxed);
         let mut faults: Vec<String> = read.err().into_iter().collect();
-        faults.extend(ended(&self.runtime, self.members, PATIENCE)?);
+        faults.extend(ended(&self.runtime, self.members, WAIT_TIMEOUT)?);
         let history = written.history();
         let judged = judge(&self.runtime, &self.access, PARTITIONS, &history)?;
         Ok(WorkloadResult { faults, ..judged })
@@ -92,7 +93,7 @@ impl GroupReader {
     }
 
     async fn read(&self) -> Result<(), ClientError> {
-        let client = self.access.connect(impatient()).await?;
+        let client = self.access.connect(short_timeout()).await?;
         let options = GroupOptions {
             group_id: GROUP.to_owned(),
             session_timeout: SESSION,

@@ -31,7 +31,7 @@ pub const GROUP: &str = "readers";
 /// How long to read the log again if acked records are missing. They may be above the high
 /// watermark of a new leader.
 const READ_AGAIN: Duration = Duration::from_secs(20);
-const READ_PATIENCE: Duration = Duration::from_secs(60);
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a member that ended stays away.
 const RESTART_PAUSE: Duration = Duration::from_millis(100);
 
@@ -114,7 +114,7 @@ fn ended(
 }
 
 /// Options of a client whose requests time out after a second.
-pub fn impatient() -> ClientOptions {
+pub fn short_timeout() -> ClientOptions {
     ClientOptions { request_timeout: Duration::from_secs(1), ..ClientOptions::default() }
 }
 
@@ -165,7 +165,7 @@ fn judge(runtime: &Handle, access: &Access, partitions: i32, history: &History) 
 fn read_back(runtime: &Handle, access: &Access, partitions: i32) -> Result<Vec<Found>, String> {
     let started = Instant::now();
     loop {
-        match runtime.block_on(read_log(access, TOPIC, partitions, READ_PATIENCE)) {
+        match runtime.block_on(read_log(access, TOPIC, partitions, READ_TIMEOUT)) {
             Ok(found) => return Ok(found),
             Err(error) if error.is_retriable() && started.elapsed() < READ_AGAIN => (),
             Err(error) => return Err(format!("the log cannot be read back: {error}")),

@@ -12,13 +12,13 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
 
-use super::{PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, impatient, judge};
+use super::{PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, judge, short_timeout};
 
-const IN_FLIGHT_MAX: usize = 20;
+const MAX_IN_FLIGHT: usize = 20;
 /// The usual time between two records of a partition. It limits the rate, so that clients leave
 /// enough CPU to the brokers.
 pub const PACE: Duration = Duration::from_millis(3);
-const PATIENCE: Duration = Duration::from_secs(150);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(150);
 
 /// The records that the producers have sent. Clones share them.
 #[derive(Debug, Clone, Default)]
@@ -76,7 +76,7 @@ impl Writers {
     pub fn finish(self, runtime: &Handle) -> Result<SentRecords, String> {
         self.written.stop.store(true, Ordering::Relaxed);
         for task in self.tasks {
-            let ended = runtime.block_on(async { tokio::time::timeout(PATIENCE, task).await });
+            let ended = runtime.block_on(async { tokio::time::timeout(WAIT_TIMEOUT, task).await });
             ended.map_err(|_| "a producer does not stop")?.map_err(|error| error.to_string())??;
         }
         Ok(self.written)
@@ -91,10 +91,10 @@ async fn write(
     written: SentRecords,
     acks: Option<Waits>,
 ) -> Result<(), String> {
-    let client = access.client(impatient()).map_err(|error| error.to_string())?;
+    let client = access.client(short_timeout()).map_err(|error| error.to_string())?;
     let options = ProducerOptions { request_timeout: Duration::from_secs(1), ..ProducerOptions::default() };
     let producer = Producer::new(client, options);
-    let (sent, to_settle) = mpsc::channel(IN_FLIGHT_MAX);
+    let (sent, to_settle) = mpsc::channel(MAX_IN_FLIGHT);
     let settling = tokio::spawn(settle(partition, to_settle, written.clone(), acks));
     let mut pace = tokio::time::interval(pace);
     pace.set_missed_tick_behavior(MissedTickBehavior::Skip);

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{Access, History, Need, Outcome, PATIENCE, python, try_wait_until};
+use raftsman_testkit::{Access, History, Need, Outcome, WAIT_TIMEOUT, python, try_wait_until};
 use tempfile::NamedTempFile;
 use tokio::runtime::Handle;
 
@@ -65,8 +65,9 @@ impl Workload for Rdkafka {
     fn finish(mut self: Box<Self>) -> Result<WorkloadResult, String> {
         drop(self.child.stdin.take());
         let child = &mut self.child;
-        let ended =
-            try_wait_until("the producer to end", PATIENCE, || child.try_wait().is_ok_and(|status| status.is_some()));
+        let ended = try_wait_until("the producer to end", WAIT_TIMEOUT, || {
+            child.try_wait().is_ok_and(|status| status.is_some())
+        });
         if ended.is_err() {
             self.child.kill().map_err(|error| error.to_string())?;
             self.child.wait().map_err(|error| error.to_string())?;

@@ -15,13 +15,13 @@ use raftsman_types::{ErrorCode, TopicId};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-use super::{Waits, Workload, WorkloadResult, impatient, is_worth_a_try};
+use super::{Waits, Workload, WorkloadResult, is_worth_a_try, short_timeout};
 
 const CLIENTS: usize = 3;
 const RECORDS: usize = 5;
 /// The pause between two attempts of a call, and between two topics of a client.
 const PAUSE: Duration = Duration::from_millis(20);
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const STALE_READS: Duration = Duration::from_secs(10);
 
 /// The topic that a client has not deleted at the end, if any.
@@ -61,7 +61,7 @@ impl TopicsWorkload {
     fn wait_for_agreement(&self, expected: &BTreeMap<String, TopicId>) -> Result<(), String> {
         for server in self.access.servers.split(',') {
             let mut last = String::new();
-            let agrees = try_wait_until_some(&format!("{server} to know what the others know"), PATIENCE, || {
+            let agrees = try_wait_until_some(&format!("{server} to know what the others know"), WAIT_TIMEOUT, || {
                 let known = self.runtime.block_on(topics_at(&self.access.at(server)));
                 last = format!("{known:?}");
                 (known.ok()? == *expected).then_some(())
@@ -81,7 +81,7 @@ impl Workload for TopicsWorkload {
         self.stop.store(true, Ordering::Relaxed);
         let (mut left, mut faults) = (BTreeMap::new(), Vec::new());
         for client in std::mem::take(&mut self.clients) {
-            let ended = self.runtime.block_on(async { tokio::time::timeout(3 * PATIENCE, client).await });
+            let ended = self.runtime.block_on(async { tokio::time::timeout(3 * WAIT_TIMEOUT, client).await });
             match ended.map_err(|_| "a client does not stop")?.map_err(|error| error.to_string())? {
                 Ok(topic) => left.extend(topic),
                 Err(fault) => faults.push(fault),
@@ -98,7 +98,7 @@ impl Workload for TopicsWorkload {
 
 async fn topics_at(server: &Access) -> Result<BTreeMap<String, TopicId>, ClientError> {
     // A new client knows only this server. Otherwise `describe_topics` could ask another broker.
-    let client = server.client(impatient())?;
+    let client = server.client(short_timeout())?;
     let topics = client.describe_topics(None).await?.topics;
     let own = topics.into_iter().filter(|(name, _)| name.starts_with("churned-"));
     Ok(own.map(|(name, topic)| (name.to_string(), topic.id)).collect())
@@ -140,14 +140,14 @@ impl Churn {
 
     async fn create(&self, partitions: i32) -> Result<(), ClientError> {
         let begun = Instant::now();
-        let client = self.access.client(impatient())?;
+        let client = self.access.client(short_timeout())?;
         let topic = NewTopic {
             name: self.name.clone(),
             partitions: Some(partitions),
             replication_factor: Some(3),
             ..NewTopic::default()
         };
-        let deadline = begun + PATIENCE;
+        let deadline = begun + WAIT_TIMEOUT;
         loop {
             match client.create_topic(&topic, false).await {
                 Ok(()) => break,
@@ -166,9 +166,9 @@ impl Churn {
     /// Waits for the id of the new topic. Until a broker has the latest metadata, it may not know
     /// the topic, or still return its predecessor.
     async fn wait_for_fresh_id(&self, known: &HashSet<TopicId>) -> Result<TopicId, String> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
-            let client = self.access.client(impatient()).map_err(|e| self.tell("describing", &e))?;
+            let client = self.access.client(short_timeout()).map_err(|e| self.tell("describing", &e))?;
             let seen = client.topic(&self.name).await;
             let id = seen.as_ref().ok().and_then(|metadata| Some(metadata.topics.get(self.name.as_str())?.id));
             match id.filter(|id| !known.contains(id)) {
@@ -181,8 +181,8 @@ impl Churn {
 
     async fn delete(&self) -> Result<(), ClientError> {
         let begun = Instant::now();
-        let deadline = begun + PATIENCE;
-        let client = self.access.client(impatient())?;
+        let deadline = begun + WAIT_TIMEOUT;
+        let client = self.access.client(short_timeout())?;
         let mut tries = 0;
         loop {
             tries += 1;
@@ -200,7 +200,7 @@ impl Churn {
 
     /// Writes a few records to each partition, and checks that the topic has these and no others.
     async fn write_and_read(&self, partitions: i32, round: i32) -> Result<(), String> {
-        let client = self.access.client(impatient()).map_err(|e| self.tell("writing", &e))?;
+        let client = self.access.client(short_timeout()).map_err(|e| self.tell("writing", &e))?;
         let options = ProducerOptions { request_timeout: Duration::from_secs(1), ..ProducerOptions::default() };
         let producer = Producer::new(client.clone(), options);
         let mut history = History::default();
@@ -222,8 +222,8 @@ impl Churn {
         producer.close().await;
         let started = Instant::now();
         loop {
-            let verdict = match read_log(&self.access, &self.name, partitions, PATIENCE).await {
-                Err(error) if is_worth_a_try(&error) && started.elapsed() < PATIENCE => {
+            let verdict = match read_log(&self.access, &self.name, partitions, WAIT_TIMEOUT).await {
+                Err(error) if is_worth_a_try(&error) && started.elapsed() < WAIT_TIMEOUT => {
                     tokio::time::sleep(PAUSE).await;
                     continue;
                 }
@@ -243,7 +243,7 @@ impl Churn {
     /// Sends a record. Retries, because the broker that is asked for metadata may not know the
     /// topic yet.
     async fn send(&self, client: &Client, producer: &Producer, record: ProducerRecord) -> Result<Acked, ClientError> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             match producer.send(record.clone()).await {
                 Ok(delivery) => return delivery.await,

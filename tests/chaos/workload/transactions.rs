@@ -17,7 +17,7 @@ use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
 
 use super::{
-    Coordinated, PARTITIONS, READ_PATIENCE, TOPIC, Waits, Workload, WorkloadResult, impatient, is_worth_a_try,
+    Coordinated, PARTITIONS, READ_TIMEOUT, TOPIC, Waits, Workload, WorkloadResult, is_worth_a_try, short_timeout,
 };
 
 const PRODUCERS: usize = 2;
@@ -25,7 +25,7 @@ const PRODUCERS: usize = 2;
 const ABORTED_EVERY: usize = 5;
 const PACE: Duration = Duration::from_millis(10);
 const POLL: Duration = Duration::from_millis(100);
-const PATIENCE: Duration = Duration::from_secs(150);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(150);
 
 pub struct TransactionsWorkload {
     access: Access,
@@ -84,7 +84,7 @@ impl Workload for TransactionsWorkload {
     fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         self.shared.stop.store(true, Ordering::Relaxed);
         let end = |what: &str, task: JoinHandle<Result<(), String>>| {
-            let ended = self.runtime.block_on(async { tokio::time::timeout(PATIENCE, task).await });
+            let ended = self.runtime.block_on(async { tokio::time::timeout(WAIT_TIMEOUT, task).await });
             ended.map_err(|_| format!("{what} does not stop"))?.map_err(|error| error.to_string())?
         };
         for task in self.producers {
@@ -95,8 +95,8 @@ impl Workload for TransactionsWorkload {
         let history = self.shared.history();
         let mut outcome = WorkloadResult::default();
         // If this fails, the verdict has the records that are missing.
-        let _ = try_wait_until("every transaction to be visible", READ_PATIENCE, || {
-            let log = self.runtime.block_on(read_committed_log(&self.access, TOPIC, PARTITIONS, READ_PATIENCE));
+        let _ = try_wait_until("every transaction to be visible", READ_TIMEOUT, || {
+            let log = self.runtime.block_on(read_committed_log(&self.access, TOPIC, PARTITIONS, READ_TIMEOUT));
             let Ok(found) = log.inspect_err(|error| outcome.faults = vec![error.to_string()]) else { return false };
             let verdict = history.judge(&found);
             let evidence = if verdict.is_clean() { String::new() } else { format!("{history:#?}\nfound: {found:#?}") };
@@ -134,7 +134,7 @@ pub async fn start(client: &Client, transactional_id: &str) -> Result<Transactio
 
 /// Writes one transaction after the other.
 async fn produce(access: Access, number: usize, shared: TransactionLog) -> Result<(), String> {
-    let client = access.client(impatient()).map_err(|error| error.to_string())?;
+    let client = access.client(short_timeout()).map_err(|error| error.to_string())?;
     let transactional_id = format!("writer-{number}");
     let mut producer = start(&client, &transactional_id).await?;
     let mut pace = tokio::time::interval(PACE);
@@ -215,7 +215,7 @@ pub fn expected(error: &ClientError) -> Result<(), String> {
 /// Reads every partition with `read_committed` until it is stopped. After an error it goes on with
 /// a new consumer.
 async fn read(access: Access, shared: TransactionLog) -> Result<(), String> {
-    let client = access.client(impatient()).map_err(|error| error.to_string())?;
+    let client = access.client(short_timeout()).map_err(|error| error.to_string())?;
     let mut next: BTreeMap<i32, i64> = (0..PARTITIONS).map(|partition| (partition, 0)).collect();
     while !shared.stop_reading.load(Ordering::Relaxed) {
         match read_on(&client, &mut next, &shared).await {

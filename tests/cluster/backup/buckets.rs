@@ -25,8 +25,8 @@ fn open(settings: &str, variables: &str) -> Result<ObjectBucket, InvalidBucket> 
 }
 
 async fn keeps_the_contract(bucket: &dyn Bucket) {
-    let list = async |folder| {
-        let mut keys = bucket.list(folder).await.expect("a folder can be listed");
+    let list = async |directory| {
+        let mut keys = bucket.list(directory).await.expect("a folder can be listed");
         keys.sort();
         keys
     };
@@ -65,9 +65,9 @@ async fn a_bucket_in_memory_keeps_the_contract() {
 }
 
 #[tokio::test]
-async fn a_folder_keeps_the_contract_and_is_never_created() {
-    let folder = tempfile::tempdir().unwrap();
-    let root = folder.path().join("shared");
+async fn a_directory_keeps_the_contract_and_is_never_created() {
+    let directory = tempfile::tempdir().unwrap();
+    let root = directory.path().join("shared");
     let bucket = open(&format!(".url=file://{}", root.display()), "").unwrap();
     assert!(failure(bucket.put("a/b", Vec::new()).await).contains("create or mount it"));
     assert!(failure(bucket.get("a/b", None).await).contains("create or mount it"));
@@ -76,7 +76,7 @@ async fn a_folder_keeps_the_contract_and_is_never_created() {
     assert_eq!(root.read_dir().unwrap().count(), 0, "empty folders go");
     failure(bucket.put("../outside", Vec::new()).await);
     bucket.put("short", vec!["one".into()]).await.unwrap();
-    assert!(matches!(bucket.get("short", Some(1..4)).await, Err(BucketError::Damaged { .. })));
+    assert!(matches!(bucket.get("short", Some(1..4)).await, Err(BucketError::Corrupt { .. })));
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn s3_keeps_the_contract_and_trouble_is_never_a_missing_object() {
     let bucket = open(&settings, "").unwrap();
     runtime.block_on(keeps_the_contract(&bucket));
     runtime.block_on(bucket.put("a/b", vec!["kept".into()])).unwrap();
-    assert_eq!(runtime.block_on(bucket.folders()).unwrap(), ["a"]);
+    assert_eq!(runtime.block_on(bucket.prefixes()).unwrap(), ["a"]);
     let get = |bucket: &ObjectBucket| runtime.block_on(bucket.get("a/b", None));
     let of_aiven = format!(
         "rsm.config.key.prefix=cluster/ rsm.config.storage.s3.bucket.name={} rsm.config.storage.s3.endpoint.url=http://{} \
@@ -98,8 +98,8 @@ fn s3_keeps_the_contract_and_trouble_is_never_a_missing_object() {
         Minio::SECRET_KEY
     );
     assert_eq!(get(&open(&of_aiven, "").unwrap()), Ok("kept".into()));
-    let refused = failure(get(&open(&format!("{settings} .secret.key=wrong"), "").unwrap()));
-    assert!(refused.contains("403") && !refused.contains(Minio::KEY_ID), "{refused}");
+    let rejected = failure(get(&open(&format!("{settings} .secret.key=wrong"), "").unwrap()));
+    assert!(rejected.contains("403") && !rejected.contains(Minio::KEY_ID), "{rejected}");
     assert!(failure(get(&open(&format!("{settings} .url=s3://absent"), "").unwrap())).contains("NoSuchBucket"));
     minio.stop();
     assert!(failure(get(&bucket)).contains("refused"));
@@ -134,8 +134,8 @@ async fn every_request_fails(bucket: &ObjectBucket) {
 
 #[tokio::test]
 async fn an_empty_mount_point_is_an_outage_also_after_a_restart() {
-    let folder = tempfile::tempdir().unwrap();
-    let [root, unmounted, state] = ["shared", "unmounted", "state"].map(|name| folder.path().join(name));
+    let directory = tempfile::tempdir().unwrap();
+    let [root, unmounted, state] = ["shared", "unmounted", "state"].map(|name| directory.path().join(name));
     let start = || open(&format!(".url=file://{}", root.display()), "").unwrap().with_state_file(state.clone());
     std::fs::create_dir(&root).unwrap();
     let bucket = start();
@@ -188,13 +188,13 @@ async fn the_response_of_a_gateway_is_an_outage() {
 }
 
 #[tokio::test]
-async fn objects_are_deleted_singly_if_bulk_delete_is_refused() {
-    for refusal in [400, 404, 405, 501] {
+async fn objects_are_deleted_singly_if_bulk_delete_is_rejected() {
+    for rejection in [400, 404, 405, 501] {
         let (url, heads) =
-            mock_store(move |head, stream| respond(stream, if head.starts_with("POST") { refusal } else { 204 }, ""));
+            mock_store(move |head, stream| respond(stream, if head.starts_with("POST") { rejection } else { 204 }, ""));
         let bucket = open(&format!("{S3} .endpoint={url}"), "").unwrap();
         assert_eq!(bucket.delete(vec!["a/b".to_owned(), "a/c".to_owned()]).await, Ok(()));
-        assert_eq!(heads.try_iter().filter(|head| head.starts_with("DELETE /b/a/")).count(), 2, "{refusal}");
+        assert_eq!(heads.try_iter().filter(|head| head.starts_with("DELETE /b/a/")).count(), 2, "{rejection}");
     }
 }
 
@@ -238,7 +238,7 @@ async fn requests_have_the_chosen_credentials_and_messages_have_none() {
 
 /// Opening makes no request, and none of these gets that far.
 #[test]
-fn settings_that_leave_the_credentials_open_are_refused() {
+fn settings_that_leave_the_credentials_open_are_rejected() {
     for (settings, expected) in [
         ("", "remote.storage.url is not set"),
         (".url=https://user:pw@host/b", "belongs in remote.storage.endpoint"),
@@ -263,7 +263,7 @@ fn settings_that_leave_the_credentials_open_are_refused() {
         (".url=az://b .secret.key=a2V5", "remote.storage.account is not set"),
         (".url=az://b .account=me .credentials=environment", "AZURE_CLIENT_ID is not set"),
     ] {
-        let refusal = open(settings, "").unwrap_err().to_string();
-        assert!(refusal.contains(expected) && !refusal.contains("pw"), "{settings}: {refusal}");
+        let rejection = open(settings, "").unwrap_err().to_string();
+        assert!(rejection.contains(expected) && !rejection.contains("pw"), "{settings}: {rejection}");
     }
 }

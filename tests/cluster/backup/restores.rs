@@ -7,7 +7,7 @@ use raftsman_client::{
     TransactionOptions, TransactionalProducer,
 };
 use raftsman_testkit::{
-    ClusterOptions, Minio, PATIENCE, ProcessCluster, ProcessNode, RunningCommand, Tools, crash_in, raftsman_binary,
+    ClusterOptions, Minio, ProcessCluster, ProcessNode, RunningCommand, Tools, WAIT_TIMEOUT, crash_in, raftsman_binary,
     read_committed_log, wait_until, wait_until_some,
 };
 use raftsman_types::TopicPartition;
@@ -28,10 +28,10 @@ const SETTINGS: [(&str, &str); 8] = [
     ("super.users", "User:ANONYMOUS"),
 ];
 
-fn folder_bucket() -> (TempDir, String) {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let url = format!("file://{}", folder.path().display());
-    (folder, url)
+fn directory_bucket() -> (TempDir, String) {
+    let directory = tempfile::tempdir().expect("a temporary folder can be made");
+    let url = format!("file://{}", directory.path().display());
+    (directory, url)
 }
 
 fn one_node(url: &str) -> ProcessCluster {
@@ -55,7 +55,7 @@ fn write(tools: &Tools, topic: &str, partition: i32, values: &[&str]) {
 }
 
 fn read(cluster: &ProcessCluster, topic: &str, partitions: i32) -> Vec<(i32, i64, String)> {
-    let reading = read_committed_log(cluster.access(), topic, partitions, PATIENCE);
+    let reading = read_committed_log(cluster.access(), topic, partitions, WAIT_TIMEOUT);
     let found = Runtime::new().expect("a runtime starts").block_on(reading).expect("the topic can be read");
     found.into_iter().map(|Found { partition, offset, name }| (partition, offset, name)).collect()
 }
@@ -74,7 +74,7 @@ fn committed(tools: &Tools, group: &str) -> Offsets {
 
 /// Waits for a backup whose topics have these numbers of offsets, and returns its time.
 fn wait_for_backup(bucket: &[&str], topics: &[(&str, i64)]) -> String {
-    wait_until_some("a backup of all that was written", PATIENCE, || {
+    wait_until_some("a backup of all that was written", WAIT_TIMEOUT, || {
         let listed =
             Command::new(raftsman_binary()).args(["restore", "--list"]).args(bucket).output().expect("it starts");
         assert_eq!(crash_in(&String::from_utf8_lossy(&listed.stderr)), None);
@@ -188,8 +188,8 @@ fn lose_all_disks_and_restore(bucket_settings: &[(&str, &str)]) {
 }
 
 #[test]
-fn a_cluster_whose_disks_are_all_lost_comes_back_from_a_folder() {
-    let (_folder, url) = folder_bucket();
+fn a_cluster_whose_disks_are_all_lost_comes_back_from_a_directory() {
+    let (_directory, url) = directory_bucket();
     lose_all_disks_and_restore(&[("remote.storage.url", &url)]);
 }
 
@@ -203,7 +203,7 @@ fn a_cluster_whose_disks_are_all_lost_comes_back_from_s3() {
 
 #[test]
 fn a_deleted_topic_comes_back_as_of_a_time() {
-    let (_folder, url) = folder_bucket();
+    let (_directory, url) = directory_bucket();
     let cluster = one_node(&url);
     let tools = cluster.tools();
     let restore = |words: &[&str]| tools.run("restore", &[&["--from", &url, "--topic", "orders"], words].concat());
@@ -232,7 +232,7 @@ fn a_deleted_topic_comes_back_as_of_a_time() {
 
 #[test]
 fn records_that_acls_protect_go_into_an_open_cluster_only_on_request() {
-    let ((_from, from_url), (to, to_url)) = (folder_bucket(), folder_bucket());
+    let ((_from, from_url), (to, to_url)) = (directory_bucket(), directory_bucket());
     let old = one_node(&from_url);
     old.allow("ann", &["--operation", "Read", "--topic", "orders"]);
     old.tools().create_topic("orders", 1, 1);
@@ -247,7 +247,7 @@ fn records_that_acls_protect_go_into_an_open_cluster_only_on_request() {
     let has_none: fn(&mut ProcessNode) =
         |node| ["authorizer.log.only", "authorizer.class.name", "super.users"].iter().for_each(|key| node.unset(key));
     for open in [only_logs, has_none] {
-        new.node(1).stop(PATIENCE);
+        new.node(1).stop(WAIT_TIMEOUT);
         open(new.node(1));
         new.start_nodes();
         for words in [&[][..], &["--topic", "orders"]] {
@@ -259,15 +259,15 @@ fn records_that_acls_protect_go_into_an_open_cluster_only_on_request() {
     assert_eq!(read(&new, "orders", 1), [(0, 0, "secret".to_owned())]);
 }
 
-fn files_below(folder: &Path, ending: &str) -> Vec<PathBuf> {
-    let entries = folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
+fn files_below(directory: &Path, ending: &str) -> Vec<PathBuf> {
+    let entries = directory.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
     let files = entries.flat_map(|path| if path.is_dir() { files_below(&path, ending) } else { vec![path] });
     files.filter(|path| path.to_string_lossy().ends_with(ending)).collect()
 }
 
 #[test]
-fn verify_and_restore_name_each_damaged_object() {
-    let ((from, from_url), (_to, to_url)) = (folder_bucket(), folder_bucket());
+fn verify_and_restore_name_each_corrupt_object() {
+    let ((from, from_url), (_to, to_url)) = (directory_bucket(), directory_bucket());
     let old = one_node(&from_url);
     wait_for_backup(&["--from", &from_url], &[]);
     old.tools().create_topic("orders", 1, 1);
@@ -303,12 +303,12 @@ fn verify_and_restore_name_each_damaged_object() {
 
 #[test]
 fn restarts_continue_the_backups_and_restored_metadata_begins_a_generation() {
-    let (folder, url) = folder_bucket();
+    let (directory, url) = directory_bucket();
     let mut cluster = one_node(&url);
     let tools = cluster.tools();
     let verify = || tools.run("restore", &["--from", &url, "--verify"]);
     let mut restart = |topic| {
-        cluster.node(1).stop(PATIENCE);
+        cluster.node(1).stop(WAIT_TIMEOUT);
         cluster.start_nodes();
         tools.create_topic(topic, 1, 1);
         wait_for_backup(&["--from", &url], &[(topic, 0)]);
@@ -317,7 +317,7 @@ fn restarts_continue_the_backups_and_restored_metadata_begins_a_generation() {
     restart("second");
     assert!(verify().unwrap().contains("Verified 2 topics"));
     // To the broker, a snapshot with a version from the future means that its metadata went back.
-    let snapshot = files_below(folder.path(), ".snapshot").into_iter().max().unwrap();
+    let snapshot = files_below(directory.path(), ".snapshot").into_iter().max().unwrap();
     std::fs::copy(&snapshot, snapshot.with_file_name("0000000000001-9999-0.snapshot")).unwrap();
     restart("third");
     assert!(verify().unwrap_err().contains("add --as-of 1970-01-01T00:00:00.001Z"));
@@ -325,7 +325,7 @@ fn restarts_continue_the_backups_and_restored_metadata_begins_a_generation() {
 
 #[test]
 fn a_killed_restore_goes_on_where_it_was() {
-    let ((from, from_url), (to, to_url)) = (folder_bucket(), folder_bucket());
+    let ((from, from_url), (to, to_url)) = (directory_bucket(), directory_bucket());
     let old = one_node(&from_url);
     old.tools().create_topic("orders", 2, 1);
     for partition in 0..2 {
@@ -345,7 +345,7 @@ fn a_killed_restore_goes_on_where_it_was() {
         &["restore", "--bootstrap-server", &new.bootstrap_servers(), "--from", &from_url],
         |_| (),
     );
-    wait_until("the other piece to be copied", PATIENCE, || files_below(to.path(), ".log").len() == 1);
+    wait_until("the other piece to be copied", WAIT_TIMEOUT, || files_below(to.path(), ".log").len() == 1);
     drop(killed);
     assert_eq!(new.tools().run("kafka-topics", &["--list"]).unwrap().trim(), "");
     // What is copied is not read again.
@@ -358,10 +358,10 @@ fn a_killed_restore_goes_on_where_it_was() {
 
 #[test]
 fn another_broker_takes_the_snapshots_if_the_first_cannot_reach_the_bucket() {
-    let (_folder, url) = folder_bucket();
+    let (_directory, url) = directory_bucket();
     let settings = [&SETTINGS[..], &[("remote.storage.url", &url)]].concat();
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &settings));
-    cluster.node(1).stop(PATIENCE);
+    cluster.node(1).stop(WAIT_TIMEOUT);
     cluster.node(1).set("remote.storage.url", &format!("{url}/unmounted"));
     cluster.start_nodes();
     let tools = cluster.tools();

@@ -1,21 +1,21 @@
 //! Which settings of the bucket a node starts with, and which it takes while it runs.
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_until, wait_until_some};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, http, wait_until, wait_until_some};
 
 const ENABLE: &str = "remote.log.storage.system.enable";
 
 #[test]
 fn missing_settings_end_the_start_and_a_dead_bucket_does_not() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
-    let absent = format!("file://{}/absent", folder.path().display());
+    let absent = format!("file://{}/absent", directory.path().display());
     for (key, value, expected) in [
         ("backup.interval.ms", "3600000", "backup.interval.ms needs a bucket"),
         (ENABLE, "true", "less than remote.delete.delay.ms (3600000)"),
         ("backup.interval.ms", "200", "remote.storage.url is not set"),
     ] {
         cluster.node(1).set(key, value);
-        let printed = cluster.node(1).start_in_vain();
+        let printed = cluster.node(1).start_expecting_failure();
         assert!(printed.contains(expected), "{printed}");
     }
     cluster.node(1).set("remote.storage.url", &absent);
@@ -27,17 +27,17 @@ fn missing_settings_end_the_start_and_a_dead_bucket_does_not() {
         let page = http::get(health, "/metrics");
         page.lines().find_map(|line| line.strip_prefix("raftsman_backup_age_seconds ")?.parse().ok()).unwrap()
     };
-    wait_until("the missing backup to show", PATIENCE, || age() > 1.0);
+    wait_until("the missing backup to show", WAIT_TIMEOUT, || age() > 1.0);
     cluster.node(1).wait_for_line(&["backups of the metadata fail", "create or mount it"]);
-    std::fs::create_dir(folder.path().join("absent")).unwrap();
+    std::fs::create_dir(directory.path().join("absent")).unwrap();
     cluster.node(1).wait_for_line(&["backups of the metadata succeed again"]);
-    wait_until("a recent backup", PATIENCE, || age() < 1.0);
-    let of_cluster = folder.path().join("absent").read_dir().unwrap().next().unwrap().unwrap().path();
-    let first = wait_until_some("a snapshot", PATIENCE, || {
+    wait_until("a recent backup", WAIT_TIMEOUT, || age() < 1.0);
+    let of_cluster = directory.path().join("absent").read_dir().unwrap().next().unwrap().unwrap().path();
+    let first = wait_until_some("a snapshot", WAIT_TIMEOUT, || {
         let mut files = of_cluster.join("backups").read_dir().ok()?.flatten().map(|entry| entry.path());
         files.find(|path| path.extension().is_some_and(|ending| ending == "snapshot"))
     });
-    wait_until("the snapshot to expire", PATIENCE, || !first.exists());
+    wait_until("the snapshot to expire", WAIT_TIMEOUT, || !first.exists());
 
     let tools = cluster.tools();
     for setting in ["remote.storage.url=file:///tmp", "rsm.config.storage.s3.endpoint.url=http://localhost"] {
@@ -50,7 +50,7 @@ fn missing_settings_end_the_start_and_a_dead_bucket_does_not() {
     cluster.node(1).kill();
     cluster.node(1).unset(ENABLE);
     cluster.node(1).unset("backup.interval.ms");
-    let printed = cluster.node(1).start_in_vain();
+    let printed = cluster.node(1).start_expecting_failure();
     assert!(printed.contains("before disabling tiered storage cluster-wide: old is one"), "{printed}");
 
     cluster.node(1).set(ENABLE, "true");
@@ -59,10 +59,10 @@ fn missing_settings_end_the_start_and_a_dead_bucket_does_not() {
     cluster.node(1).kill();
     cluster.node(1).unset(ENABLE);
     cluster.start_nodes();
-    let refusal = tools.run("topics", &["undelete", "old"]).unwrap_err();
-    assert!(refusal.contains("Tiered Storage functionality is disabled"), "{refusal}");
-    let refusal = tools.run("topics", &["undelete", "old", "--as", "__transaction_state"]).unwrap_err();
-    assert!(refusal.contains("internal topic"), "{refusal}");
+    let rejection = tools.run("topics", &["undelete", "old"]).unwrap_err();
+    assert!(rejection.contains("Tiered Storage functionality is disabled"), "{rejection}");
+    let rejection = tools.run("topics", &["undelete", "old", "--as", "__transaction_state"]).unwrap_err();
+    assert!(rejection.contains("internal topic"), "{rejection}");
 }
 
 /// Released versions start with such a file.
@@ -73,18 +73,18 @@ fn a_file_that_names_only_kafkas_plugin_starts_without_tiered_storage() {
     cluster.node(1).wait_for_line(&["has no effect without remote.storage.url"]);
     cluster.tools().create_topic("t", 1, 1);
     let alter = ["--alter", "--topic", "t", "--add-config", "remote.storage.enable=true"];
-    let refusal = cluster.tools().run("kafka-configs", &alter).unwrap_err();
-    assert!(refusal.contains("Tiered Storage functionality is disabled"), "{refusal}");
+    let rejection = cluster.tools().run("kafka-configs", &alter).unwrap_err();
+    assert!(rejection.contains("Tiered Storage functionality is disabled"), "{rejection}");
 }
 
 #[test]
 fn settings_of_tiered_topics_are_checked_as_in_kafka() {
-    let folder = tempfile::tempdir().unwrap();
-    let url = format!("file://{}", folder.path().display());
+    let directory = tempfile::tempdir().unwrap();
+    let url = format!("file://{}", directory.path().display());
     let cluster = ProcessCluster::start(&ClusterOptions::new(1, &[(ENABLE, "true"), ("remote.storage.url", &url)]));
     let tools = cluster.tools();
     tools.create_topic("t", 1, 1);
-    for (settings, refusal) in [
+    for (settings, rejection) in [
         ("local.retention.ms=-1,retention.ms=9", ""),
         ("remote.storage.enable=true", "local.retention.ms: Value must not be -1 as retention.ms value is set as 9."),
         ("remote.storage.enable=true,local.retention.ms=5", ""),
@@ -98,8 +98,8 @@ fn settings_of_tiered_topics_are_checked_as_in_kafka() {
         ("remote.storage.enable=false,remote.log.delete.on.disable=true", ""),
     ] {
         match tools.run("kafka-configs", &["--alter", "--topic", "t", "--add-config", settings]) {
-            Ok(_) => assert_eq!(refusal, "", "{settings}"),
-            Err(printed) => assert!(!refusal.is_empty() && printed.contains(refusal), "{printed}"),
+            Ok(_) => assert_eq!(rejection, "", "{settings}"),
+            Err(printed) => assert!(!rejection.is_empty() && printed.contains(rejection), "{printed}"),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, raftsman_binary, wait_until_some};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, raftsman_binary, wait_until_some};
 
 use super::{
     TOPIC, create_topic, produce, produce_much, run, run_commands_of, stop, values, wait_for_health, wait_for_output,
@@ -116,7 +116,7 @@ fn a_node_that_is_taken_off_the_lists_stops_being_a_controller() {
         wait_for_output(&cluster, "health", &[], "OK");
     }
     cluster.node(3).wait_for_line(&["this controller votes no longer"]);
-    assert!(cluster.node(3).stop(PATIENCE).is_some());
+    assert!(cluster.node(3).stop(WAIT_TIMEOUT).is_some());
     cluster.tools().create_topic("later", 1, 2);
     produce(&cluster, "a");
 }
@@ -126,7 +126,7 @@ fn a_node_that_is_taken_off_the_lists_stops_being_a_controller() {
 fn an_active_controller_that_is_taken_off_the_lists_stays_an_observer() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &[("controller.quorum.fetch.timeout.ms", "6000")]));
     wait_for_health(&cluster.nodes[0], true, &["3 of 3 voters"]);
-    let active = wait_until_some("an active controller", PATIENCE, || cluster.tools().active_controller().ok());
+    let active = wait_until_some("an active controller", WAIT_TIMEOUT, || cluster.tools().active_controller().ok());
     let voters = cluster.nodes[0].setting("controller.quorum.voters").expect("they are listed").to_owned();
     let others: Vec<&str> = voters.split(',').filter(|voter| !voter.starts_with(&format!("{active}@"))).collect();
     for id in (1..=3).filter(|id| *id != active) {

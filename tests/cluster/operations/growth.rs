@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, raftsman_binary, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, WAIT_TIMEOUT, raftsman_binary, wait_until};
 
 use super::{TOPIC, create_topic, produce, run, run_commands_of, stop, values, wait_for_health, wait_for_output};
 
@@ -67,7 +67,7 @@ fn new_nodes_that_start_first_report_their_second_cluster_and_can_rejoin() {
     // A node exits if it tries to join the other cluster, and logs an error otherwise. Timing decides which node does.
     cluster.nodes.iter_mut().for_each(ProcessNode::allow_to_end);
     cluster.node(1).start();
-    wait_until("a node to report the other cluster", PATIENCE, || {
+    wait_until("a node to report the other cluster", WAIT_TIMEOUT, || {
         cluster.nodes.iter().any(|node| node.output().contains("belongs to cluster"))
     });
     cluster.node(1).kill();

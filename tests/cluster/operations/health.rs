@@ -1,6 +1,6 @@
 //! Failures and configuration mistakes that `raftsman health` or the node's log must reveal.
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until, wait_until_some};
 
 use super::{
     TOPIC, create_topic, produce, produce_much, run, run_commands_of, set_rate, start_tool, stop, values,
@@ -11,7 +11,7 @@ use crate::cluster::bad_start::last_line;
 #[test]
 fn health_is_not_ok_until_a_wiped_node_has_its_replicas_back() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
-    let active = wait_until_some("an active controller", PATIENCE, || cluster.tools().active_controller().ok());
+    let active = wait_until_some("an active controller", WAIT_TIMEOUT, || cluster.tools().active_controller().ok());
     let other = active % 3 + 1;
     create_topic(&cluster, &format!("{other}:{active}:{}", other % 3 + 1));
     produce_much(&cluster);
@@ -21,9 +21,9 @@ fn health_is_not_ok_until_a_wiped_node_has_its_replicas_back() {
     cluster.node(active).kill();
     cluster.node(active).wipe();
     cluster.node(active).start();
-    wait_until("the wiped node to be a voter", PATIENCE, || {
+    wait_until("the wiped node to be a voter", WAIT_TIMEOUT, || {
         let mut health = start_tool(cluster.node(other), "health", |_| ());
-        assert!(!health.wait(PATIENCE).success());
+        assert!(!health.wait(WAIT_TIMEOUT).success());
         health.output().contains("3 of 3 voters")
     });
 }
@@ -53,7 +53,7 @@ fn a_node_exits_when_its_last_log_directory_fails() {
     std::fs::rename(&data, data.with_extension("away")).expect("a directory can be renamed");
     std::fs::write(&data, "").expect("a file can be written");
     create_topic(&cluster, "1:2");
-    assert_eq!(cluster.node(2).wait_for_exit(PATIENCE).code(), Some(1));
+    assert_eq!(cluster.node(2).wait_for_exit(WAIT_TIMEOUT).code(), Some(1));
     assert!(last_line(&cluster.node(2).output()).contains("all log directories have failed"));
 }
 
@@ -65,13 +65,13 @@ fn reordered_log_dirs_and_a_low_file_limit_are_named_and_change_nothing() {
     stop(&mut cluster, 1);
     let node = cluster.node(1);
     node.launch_through(&["sh", "-c", "ulimit -n 64; exec \"$@\"", "sh"]);
-    assert!(last_line(&node.start_in_vain()).contains("ulimit -n"));
+    assert!(last_line(&node.start_expecting_failure()).contains("ulimit -n"));
     // Earlier releases work with this limit.
     node.launch_through(&["sh", "-c", "ulimit -n 80; exec \"$@\"", "sh"]);
 
     let (old, new) = (node.data().display().to_string(), node.directory().join("new"));
     node.set("log.dirs", &format!("{},{old}", new.display()));
-    let line = last_line(&node.start_in_vain());
+    let line = last_line(&node.start_expecting_failure());
     assert!(line.contains(&format!("set metadata.log.dir={old}")) && !new.exists(), "{line}");
     node.set("metadata.log.dir", &old);
     cluster.start_nodes();
@@ -100,7 +100,7 @@ fn a_loopback_address_that_is_shared_on_another_listener_fails_only_a_strict_che
 
 fn assert_strict_check_fails(cluster: &ProcessCluster, text: &str) {
     let mut health = start_tool(&cluster.nodes[0], "health --strict", |_| ());
-    assert!(!health.wait(PATIENCE).success() && health.output().contains(text), "{}", health.output());
+    assert!(!health.wait(WAIT_TIMEOUT).success() && health.output().contains(text), "{}", health.output());
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn health_warns_if_acls_hide_topics_or_the_quorum() {
     {
         // The tool may fail to list the ACLs after it has denied itself that permission.
         let deny = format!("kafka-acls --add --deny-principal User:* --operation Describe {resource}");
-        start_tool(cluster.node(1), &deny, |_| ()).wait(PATIENCE);
+        start_tool(cluster.node(1), &deny, |_| ()).wait(WAIT_TIMEOUT);
         wait_for_health(cluster.node(1), true, &["Warning: Permission denied", text]);
         assert_strict_check_fails(&cluster, text);
     }
@@ -135,5 +135,5 @@ fn health_warns_if_acls_hide_topics_or_the_quorum() {
 fn the_container_probe_does_not_wait_for_a_stopped_node() {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
     let mut probe = start_tool(cluster.node(1), "health --server-only --timeout-ms 3600000", |_| ());
-    assert!(!probe.wait(PATIENCE).success() && probe.output().contains("refused"), "{}", probe.output());
+    assert!(!probe.wait(WAIT_TIMEOUT).success() && probe.output().contains("refused"), "{}", probe.output());
 }

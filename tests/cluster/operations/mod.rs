@@ -28,7 +28,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use raftsman_testkit::{
-    PATIENCE, ProcessCluster, ProcessNode, RunningCommand, raftsman_binary, read_log, repository, wait_until,
+    ProcessCluster, ProcessNode, RunningCommand, WAIT_TIMEOUT, raftsman_binary, read_log, repository, wait_until,
     wait_until_some,
 };
 
@@ -56,12 +56,12 @@ fn run_commands_of(page: &str, section: &str, cluster: &ProcessCluster) {
 #[track_caller]
 fn run(cluster: &ProcessCluster, tool: &str, arguments: &[&str]) -> String {
     let attempt = || cluster.tools().run(tool, arguments).inspect_err(|error| eprintln!("{error}")).ok();
-    wait_until_some(&format!("{tool} {arguments:?} to succeed"), PATIENCE, attempt)
+    wait_until_some(&format!("{tool} {arguments:?} to succeed"), WAIT_TIMEOUT, attempt)
 }
 
 #[track_caller]
 fn wait_for_output(cluster: &ProcessCluster, tool: &str, arguments: &[&str], text: &str) {
-    wait_until(&format!("{tool} to print {text}"), PATIENCE, || run(cluster, tool, arguments).contains(text));
+    wait_until(&format!("{tool} to print {text}"), WAIT_TIMEOUT, || run(cluster, tool, arguments).contains(text));
 }
 
 /// Creates the topic. `assignment` is as for `--replica-assignment`.
@@ -100,12 +100,12 @@ fn produce_much(cluster: &ProcessCluster) {
 /// The values in the first partition.
 fn values(cluster: &ProcessCluster) -> Vec<String> {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime can be made");
-    let found = runtime.block_on(read_log(&cluster.bootstrap_servers(), TOPIC, 1, PATIENCE));
+    let found = runtime.block_on(read_log(&cluster.bootstrap_servers(), TOPIC, 1, WAIT_TIMEOUT));
     found.expect("the topic can be read").into_iter().map(|record| record.name).collect()
 }
 
 fn stop(cluster: &mut ProcessCluster, id: i32) {
-    assert!(cluster.node(id).stop(PATIENCE).is_some_and(|status| status.success()), "node {id} stops in order");
+    assert!(cluster.node(id).stop(WAIT_TIMEOUT).is_some_and(|status| status.success()), "node {id} stops in order");
 }
 
 /// Starts a tool that connects to one node.
@@ -117,9 +117,9 @@ fn start_tool(node: &ProcessNode, line: &str, prepare: impl FnOnce(&mut Command)
 /// Waits until `raftsman health` at a node has this result and prints all these texts. Returns its output.
 #[track_caller]
 fn wait_for_health(node: &ProcessNode, is_ok: bool, texts: &[&str]) -> String {
-    wait_until_some(&format!("health to print {texts:?}"), PATIENCE, || {
+    wait_until_some(&format!("health to print {texts:?}"), WAIT_TIMEOUT, || {
         let mut health = start_tool(node, "health", |_| ());
-        let (status, output) = (health.wait(PATIENCE), health.output());
+        let (status, output) = (health.wait(WAIT_TIMEOUT), health.output());
         eprintln!("{output}");
         (status.success() == is_ok && texts.iter().all(|text| output.contains(text))).then_some(output)
     })

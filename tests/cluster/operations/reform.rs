@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use raftsman_testkit::{PATIENCE, ProcessCluster, ProcessNode, execute, raftsman_binary};
+use raftsman_testkit::{ProcessCluster, ProcessNode, WAIT_TIMEOUT, execute, raftsman_binary};
 
 use super::restarts::start_with_probes;
 use super::stale_voters::{copy, create_on, follow_remedy, restore, snapshot, wait_until_all_vote};
@@ -54,7 +54,7 @@ fn the_survivor_of_two_lost_disks_continues_as_the_manual_says() {
     cluster.node(1).wait_for_line(&["waiting to join", "stop node 3", "raftsman quorum reform"]);
     let command = format!("`raftsman quorum reform '{}'`", cluster.node(3).settings_file().display());
     cluster.node(3).wait_for_line(&["there is no active controller", &command]);
-    cluster.node(3).stop(PATIENCE);
+    cluster.node(3).stop(WAIT_TIMEOUT);
 
     let survivor = cluster.node(3);
     let (metadata, before) = (survivor.data().join("__cluster_metadata-0"), survivor.directory().join("before"));
@@ -84,7 +84,7 @@ fn former_members_that_return_together_form_no_second_cluster() {
     create_on(&mut cluster, 1, "after");
     cluster.nodes[1..].iter_mut().for_each(ProcessNode::start);
     for node in &mut cluster.nodes[1..] {
-        assert_eq!(node.wait_for_exit(PATIENCE).code(), Some(1));
+        assert_eq!(node.wait_for_exit(WAIT_TIMEOUT).code(), Some(1));
         follow_remedy(node, "the quorum was re-formed without this controller");
     }
     wait_until_all_vote(&cluster, &probes);
@@ -105,7 +105,7 @@ fn former_members_that_started_first_stop_when_the_survivor_returns() {
     cluster.node(1).allow_to_end();
     cluster.node(1).start();
     for node in &mut cluster.nodes[1..] {
-        assert_eq!(node.wait_for_exit(PATIENCE).code(), Some(1));
+        assert_eq!(node.wait_for_exit(WAIT_TIMEOUT).code(), Some(1));
         node.wipe();
     }
     cluster.node(1).kill();
@@ -130,7 +130,7 @@ fn the_messages_lead_out_of_a_new_cluster_that_two_wiped_nodes_have_formed() {
         node.start();
     }
     create_on(&mut cluster, 1, "of-the-new-cluster");
-    let printed = cluster.node(3).start_in_vain();
+    let printed = cluster.node(3).start_expecting_failure();
     assert!(
         printed.contains("empty their data directories") && printed.contains("raftsman quorum reform"),
         "{printed}"

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
 
 use super::{TOPIC, configure_topic, create_topic, produce, run, stop, values, wait_for_output};
 
@@ -84,7 +84,7 @@ fn no_record_is_lost_if_a_lagging_broker_starts_after_the_restored_cluster_has_l
     cluster.node(1).start();
     cluster.node(2).start();
     wait_for_output(&cluster, "kafka-topics", &["--describe", "--unavailable-partitions"], TOPIC);
-    wait_until("broker 2 to lead", PATIENCE, || {
+    wait_until("broker 2 to lead", WAIT_TIMEOUT, || {
         run(&cluster, "kafka-leader-election", &["--election-type", "unclean", "--all-topic-partitions"]);
         cluster.tools().describe(TOPIC).is_ok_and(|partitions| partitions[0].leader == Some(2))
     });

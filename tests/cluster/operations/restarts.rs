@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, http, wait_until};
 
 use super::{TOPIC, create_topic, produce_much, run, run_commands_of, set_rate, stop, wait_for_output};
 
@@ -17,8 +17,8 @@ pub(super) fn start_with_probes() -> (ProcessCluster, Vec<SocketAddr>) {
 }
 
 #[track_caller]
-pub(super) fn wait_for_answer(probe: SocketAddr, path: &str, text: &str) {
-    wait_until(&format!("{path} to say {text}"), PATIENCE, || {
+pub(super) fn wait_for_response(probe: SocketAddr, path: &str, text: &str) {
+    wait_until(&format!("{path} to say {text}"), WAIT_TIMEOUT, || {
         let response = http::Request::get(path).send(probe);
         response.head.contains(text) || response.body.contains(text)
     });
@@ -40,13 +40,13 @@ fn a_killed_node_is_reported_by_the_others_and_is_ready_when_it_has_caught_up() 
     produce_much(&cluster);
 
     cluster.node(away).start();
-    wait_for_answer(probe, "/ready", "not ready: 1 of its replicas are still catching up");
+    wait_for_response(probe, "/ready", "not ready: 1 of its replicas are still catching up");
     for path in ["/health", "/serving"] {
-        wait_for_answer(probe, path, " 200 ");
+        wait_for_response(probe, path, " 200 ");
     }
     run(&cluster, "health", &["--server-only"]);
     set_rate(&cluster, 50_000_000);
-    wait_for_answer(probe, "/ready", " 200 ");
+    wait_for_response(probe, "/ready", " 200 ");
     cluster.node(leader).wait_for_line(&[&broker, "joined the in-sync replicas of 1 partition (orders-0)"]);
 }
 
@@ -57,10 +57,10 @@ fn node_after_node_is_restarted_and_nothing_is_lost() {
     cluster.tools().create_topic(TOPIC, 3, 3);
     let load = cluster.load(TOPIC, 3);
     for (id, probe) in (1..).zip(probes) {
-        load.wait_for_acks(100, PATIENCE);
+        load.wait_for_acks(100, WAIT_TIMEOUT);
         stop(&mut cluster, id);
         cluster.node(id).start();
-        wait_for_answer(probe, "/ready", " 200 ");
+        wait_for_response(probe, "/ready", " 200 ");
         wait_for_output(&cluster, "health", &[], "OK");
     }
     load.stop_and_check();

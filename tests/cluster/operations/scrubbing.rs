@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use raftsman_client::{Producer, ProducerOptions, ProducerRecord};
 use raftsman_testkit::http::Request;
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, RunningCommand, http, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, RunningCommand, WAIT_TIMEOUT, http, wait_until};
 
 use super::{TOPIC, configure_topic, create_topic, run, start_tool, stop, values, wait_for_health, wait_for_output};
 
@@ -41,7 +41,7 @@ fn files(node: &ProcessNode, extension: &str) -> Vec<PathBuf> {
 
 fn flip_bit(path: &Path, position: usize) {
     let mut byte = [0];
-    wait_until("the byte to be written", PATIENCE, || fs::read(path).is_ok_and(|bytes| bytes.len() > position));
+    wait_until("the byte to be written", WAIT_TIMEOUT, || fs::read(path).is_ok_and(|bytes| bytes.len() > position));
     let file = fs::File::options().read(true).write(true).open(path).expect("opened");
     file.read_exact_at(&mut byte, position as u64).expect("read");
     file.write_all_at(&[byte[0] ^ 4], position as u64).expect("written");
@@ -50,7 +50,7 @@ fn flip_bit(path: &Path, position: usize) {
 #[track_caller]
 fn assert_verify(node: &ProcessNode, flags: &str, is_ok: bool, texts: &[&str]) -> String {
     let mut verify = start_tool(node, &format!("verify {flags}"), |_| ());
-    let (status, output) = (verify.wait(2 * PATIENCE), verify.output());
+    let (status, output) = (verify.wait(2 * WAIT_TIMEOUT), verify.output());
     assert!(status.success() == is_ok && texts.iter().all(|text| output.contains(text)), "{status}: {output}");
     output
 }
@@ -123,7 +123,7 @@ fn the_scrubber_finds_records_without_an_intact_copy_and_health_names_the_remedy
     let command = output.lines().find_map(|line| line.rsplit_once("raftsman skip-corrupt")).expect("a command").1;
     let words = Vec::from_iter(["skip-corrupt"].into_iter().chain(command.split_whitespace()));
     let mut skip = RunningCommand::start(&words, |_| ());
-    assert!(skip.wait(PATIENCE).success(), "{}", skip.output());
+    assert!(skip.wait(WAIT_TIMEOUT).success(), "{}", skip.output());
     wait_for_health(cluster.node(1), true, &["Quarantine: "]);
     assert_verify(cluster.node(1), "", true, &[]);
 }
@@ -146,7 +146,7 @@ fn a_scrub_continues_after_a_restart_and_follows_dynamic_settings() {
     // At this rate, a long pause follows after each 15 segments.
     configure(&cluster, "log.scrub.interval.ms=1000,log.scrub.max.bytes.per.second=65536");
     let offsets = [(); 2].map(|()| {
-        wait_until("ten segments to be read", PATIENCE, || {
+        wait_until("ten segments to be read", WAIT_TIMEOUT, || {
             metric(address, "raftsman_scrub_read_bytes_total") > 21_000.0
         });
         stop(&mut cluster, 1);
@@ -173,10 +173,10 @@ fn verify_fails_without_permissions_and_health_does_not() {
         ("--cluster", "Describe on the cluster", "needs Describe on the cluster"),
     ] {
         let allow = format!("kafka-acls --add --allow-principal User:* --operation All {resource}");
-        assert!(start_tool(cluster.node(1), &allow, |_| ()).wait(PATIENCE).success());
+        assert!(start_tool(cluster.node(1), &allow, |_| ()).wait(WAIT_TIMEOUT).success());
         // The tool may fail to list the ACLs after it has denied itself that permission.
         let deny = format!("kafka-acls --add --deny-principal User:* --operation Describe {resource}");
-        start_tool(cluster.node(1), &deny, |_| ()).wait(PATIENCE);
+        start_tool(cluster.node(1), &deny, |_| ()).wait(WAIT_TIMEOUT);
         wait_for_health(cluster.node(1), true, &[in_health]);
         assert_verify(cluster.node(1), "", false, &[in_verify]);
     }

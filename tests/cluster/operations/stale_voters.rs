@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use raftsman_testkit::{
-    ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, Tools, execute, wait_until, wait_until_some,
+    ClusterOptions, ProcessCluster, ProcessNode, Tools, WAIT_TIMEOUT, execute, wait_until, wait_until_some,
 };
 use rustix::process::Signal;
 
-use super::restarts::{start_with_probes, wait_for_answer};
+use super::restarts::{start_with_probes, wait_for_response};
 use super::{TOPIC, produce, run_commands_of, stop, values, wait_for_output};
 
 const OUTDATED: &str = "the metadata log of this controller is outdated";
@@ -38,7 +38,7 @@ pub(super) fn restore(node: &mut ProcessNode, snapshot: &Path) {
 
 /// Starts a node that must exit, runs the `mv` command of its message, and starts it again.
 pub(super) fn follow_remedy(node: &mut ProcessNode, cause: &str) {
-    let printed = node.start_in_vain();
+    let printed = node.start_expecting_failure();
     let line = printed.lines().find(|line| line.contains(cause)).unwrap_or_else(|| panic!("{printed}"));
     let remedy = line.split('`').find(|part| part.starts_with("mv ")).expect("the message has a command");
     execute(Command::new("sh").args(["-c", remedy])).expect("the remedy works as typed");
@@ -49,27 +49,27 @@ pub(super) fn follow_remedy(node: &mut ProcessNode, cause: &str) {
 pub(super) fn wait_until_all_vote(cluster: &ProcessCluster, probes: &[SocketAddr]) {
     let describe = || cluster.tools().ask(async |client| client.describe_quorum().await);
     for probe in probes {
-        wait_until("the probe to listen", PATIENCE, || std::net::TcpStream::connect(probe).is_ok());
-        wait_for_answer(*probe, "/ready", " 200 ");
+        wait_until("the probe to listen", WAIT_TIMEOUT, || std::net::TcpStream::connect(probe).is_ok());
+        wait_for_response(*probe, "/ready", " 200 ");
     }
-    wait_until("all nodes to be voters", PATIENCE, || describe().is_ok_and(|it| it.voters.len() == probes.len()));
+    wait_until("all nodes to be voters", WAIT_TIMEOUT, || describe().is_ok_and(|it| it.voters.len() == probes.len()));
 }
 
 fn active(cluster: &ProcessCluster) -> i32 {
-    wait_until_some("an active controller", PATIENCE, || cluster.tools().active_controller().ok())
+    wait_until_some("an active controller", WAIT_TIMEOUT, || cluster.tools().active_controller().ok())
 }
 
 /// Changes the metadata through one node.
 pub(super) fn create_on(cluster: &mut ProcessCluster, id: i32, topic: &str) {
     let tools = Tools::at(cluster.node(id).client_address.to_string());
     let arguments = ["--create", "--if-not-exists", "--topic", topic, "--replica-assignment", &id.to_string()];
-    wait_until("the topic to be created", PATIENCE, || tools.run("kafka-topics", &arguments).is_ok());
+    wait_until("the topic to be created", WAIT_TIMEOUT, || tools.run("kafka-topics", &arguments).is_ok());
 }
 
 fn wait_until_known_everywhere(cluster: &ProcessCluster, topic: &str) {
     for node in &cluster.nodes {
         let tools = Tools::at(node.client_address.to_string());
-        wait_until(&format!("node {} to know {topic}", node.id), PATIENCE, || tools.describe(topic).is_ok());
+        wait_until(&format!("node {} to know {topic}", node.id), WAIT_TIMEOUT, || tools.describe(topic).is_ok());
     }
 }
 
@@ -91,7 +91,7 @@ fn an_older_voter_does_not_elect_a_log_that_lacks_its_entries() {
     [oldest, restored].into_iter().for_each(|id| cluster.node(id).start());
     cluster.node(restored).wait_for_line(&[OUTDATED]);
     cluster.node(oldest).wait_for_line(&["there is no active controller", "has an outdated metadata log"]);
-    wait_for_answer(probes[restored as usize - 1], "/ready", " 503 ");
+    wait_for_response(probes[restored as usize - 1], "/ready", " 503 ");
     cluster.node(newest).start();
     wait_until_all_vote(&cluster, &probes);
     wait_until_known_everywhere(&cluster, "later");
@@ -107,7 +107,7 @@ fn a_follower_and_a_leader_are_restored_while_the_others_run() {
         let id = if is_leader { active(&cluster) } else { active(&cluster) % 3 + 1 };
         let snapshot = snapshot(cluster.node(id));
         create_on(&mut cluster, id, topic);
-        load.wait_for_acks(100, PATIENCE);
+        load.wait_for_acks(100, WAIT_TIMEOUT);
         cluster.kill_and_wait_until_missed(id, TOPIC);
         restore(cluster.node(id), &snapshot);
         cluster.node(id).start();
@@ -164,7 +164,7 @@ fn start_clone(mut cluster: ProcessCluster) {
     let mut clone = ProcessNode::new(3, client, original.directory().join("clone"), original.settings().to_vec());
     clone.set("log.dirs", &snapshot(original).display().to_string());
     clone.set("listeners", &format!("PLAINTEXT://{client},CONTROLLER://{controller}"));
-    let printed = clone.start_in_vain();
+    let printed = clone.start_expecting_failure();
     assert!(printed.contains("is a copy of") && printed.contains("which is running"), "{printed}");
     cluster.node(2).kill();
     create_on(&mut cluster, 3, "by-the-original");
@@ -205,7 +205,7 @@ fn all_nodes_are_restored_from_snapshots_as_the_manual_says() {
     cluster.kill_all_at_once();
     cluster.nodes.iter_mut().zip(&snapshots).for_each(|(node, snapshot)| restore(node, snapshot));
     cluster.node(3).start();
-    wait_until("the newest node to run", PATIENCE, || std::net::TcpStream::connect(probes[2]).is_ok());
+    wait_until("the newest node to run", WAIT_TIMEOUT, || std::net::TcpStream::connect(probes[2]).is_ok());
     cluster.start_nodes();
     run_commands_of("recovery.md", "Restore from volume snapshots", &cluster);
     wait_until_all_vote(&cluster, &probes);

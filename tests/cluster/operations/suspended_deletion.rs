@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use raftsman_testkit::{ClusterOptions, Need, PATIENCE, ProcessCluster, Tools, http, require, wait_until};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, Tools, WAIT_TIMEOUT, http, require, wait_until};
 use rustix::process::Signal;
 
 use super::repairs::{BACKUP, copy, restart_all};
@@ -84,13 +84,13 @@ fn a_running_broker_notices_another_history_and_keeps_a_replica_that_was_moved_t
     }
     cluster.node(2).allow_to_end();
     cluster.node(2).signal(Signal::CONT);
-    assert!(!cluster.node(2).wait_for_exit(PATIENCE).success());
+    assert!(!cluster.node(2).wait_for_exit(WAIT_TIMEOUT).success());
     cluster.node(2).wait_for_line(&["not in the active controller's history", "Restart the broker"]);
     cluster.node(2).start();
     cluster.node(2).wait_for_line(&["the replicas stay until deletion is resumed", "orders-0"]);
     wait_for_health(&cluster.nodes[0], false, &["the logs of broker 2 are newer"]);
     reassign(&cluster, 2);
-    wait_until("broker 2 to lead", PATIENCE, || {
+    wait_until("broker 2 to lead", WAIT_TIMEOUT, || {
         run(&cluster, "kafka-leader-election", &["--election-type", "unclean", "--all-topic-partitions"]);
         alone.describe(TOPIC).is_ok_and(|partitions| partitions[0].leader == Some(2))
     });
@@ -109,7 +109,7 @@ fn a_new_cluster_with_the_same_id_is_no_second_writer() {
     std::fs::write(new.nodes[0].data().join("meta.properties"), formatted).unwrap();
     let of_lost = files_in(&bucket.path().join(cluster_id).join("writers"));
     new.start_nodes();
-    wait_until("the old marker to be removed", PATIENCE, || of_lost.iter().all(|marker| !marker.exists()));
+    wait_until("the old marker to be removed", WAIT_TIMEOUT, || of_lost.iter().all(|marker| !marker.exists()));
     assert!(!of_lost.is_empty());
     wait_for_health(&new.nodes[0], true, &[]);
 }
@@ -175,7 +175,7 @@ fn a_copy_of_a_running_node_deletes_no_object() {
     original.node(1).restart();
     configure_topic(&original, "retention.ms=1");
     original.node(1).wait_for_line(&["retention deleted offsets 0..1 from the tiered log because of retention.ms=1"]);
-    wait_until("the objects to be deleted", PATIENCE, || pieces_in(bucket.path()).is_disjoint(&pieces));
+    wait_until("the objects to be deleted", WAIT_TIMEOUT, || pieces_in(bucket.path()).is_disjoint(&pieces));
     wait_for_health(&original.nodes[0], true, &[]);
 }
 

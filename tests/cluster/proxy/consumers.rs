@@ -2,7 +2,7 @@
 
 use std::io::Read;
 
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 use serde_json::{Value, json};
 
 use super::rig::{ProxyClient, records, values};
@@ -36,14 +36,14 @@ fn a_topic_that_is_created_again_is_read_from_its_beginning() {
     proxy.post("/topics/again", &records(10..15));
     for instance in &instances {
         let offsets = format!("{instance}/offsets");
-        wait_until("a commit", PATIENCE, || proxy.code("POST", &offsets, "") == 200);
+        wait_until("a commit", WAIT_TIMEOUT, || proxy.code("POST", &offsets, "") == 200);
         assert_eq!(proxy.get(&offsets)["offsets"][0]["offset"], 0);
         assert_eq!(values(&proxy.read(instance, 1_000, 5)), Vec::from_iter(10..15));
     }
 }
 
 #[test]
-fn a_read_does_not_repeat_an_answer_that_is_being_sent() {
+fn a_read_does_not_repeat_a_response_that_is_being_sent() {
     let (proxy, _cluster) = start(&[]);
     create(&proxy, "large");
     // Its 6 MB of JSON are more than a connection buffers.
@@ -55,9 +55,9 @@ fn a_read_does_not_repeat_an_answer_that_is_being_sent() {
     let count = proxy.get(&format!("{instance}/records?timeout=1000")).as_array().map(Vec::len);
     assert_eq!(count, Some(0));
 
-    let mut answer = String::new();
-    slow.read_to_string(&mut answer).expect("the answer is complete");
-    let first: Value = answer.split_once("\r\n\r\n").and_then(|(_, body)| body.parse().ok()).expect("it is JSON");
+    let mut response = String::new();
+    slow.read_to_string(&mut response).expect("the answer is complete");
+    let first: Value = response.split_once("\r\n\r\n").and_then(|(_, body)| body.parse().ok()).expect("it is JSON");
     assert!(first[0]["value"] == large);
     proxy.post("/topics/large", &records(["next"]));
     assert_eq!(proxy.read(&instance, 1_000, 1)[0]["offset"], 1);
@@ -71,10 +71,10 @@ fn the_instances_of_a_broker_that_stops_commit_and_leave() {
     let instance = proxy.subscriber("g", "orders");
     // The second read confirms the first. The client may not have processed the second.
     assert_eq!([proxy.read(&instance, 1, 1), proxy.read(&instance, 1, 1)].map(|read| values(&read)), [[0], [1]]);
-    assert!(cluster.node(1).stop(PATIENCE).is_some_and(|status| status.success()));
+    assert!(cluster.node(1).stop(WAIT_TIMEOUT).is_some_and(|status| status.success()));
 
     cluster.start_nodes();
-    wait_until("the proxy to serve", PATIENCE, || proxy.is_serving());
+    wait_until("the proxy to serve", WAIT_TIMEOUT, || proxy.is_serving());
     // Only a group without members takes the commit of an instance that is none.
     let (outsider, commit) = (proxy.instance("g"), format!("{}/offsets", proxy.instance("g")));
     proxy.post(&format!("{outsider}/assignments"), &json!({ "partitions": [{ "topic": "orders", "partition": 0 }] }));

@@ -1,7 +1,7 @@
 //! The proxy while the broker behind it is killed.
 
 use raftsman_client::NewTopic;
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
 use serde_json::{Value, json};
 
 use super::rig::ProxyClient;
@@ -29,13 +29,13 @@ fn a_killed_leader_and_coordinator_loses_and_repeats_no_record() {
     // Each record's value is the offset that it must get.
     let write = |offset: usize| {
         let records: Value = (0..3).map(|partition| json!({ "partition": partition, "value": offset })).collect();
-        let answer = proxy.post("/topics/orders", &json!({ "records": records }));
-        assert!((0..3).all(|index| answer["offsets"][index]["offset"] == offset), "{offset}: {answer}");
+        let response = proxy.post("/topics/orders", &json!({ "records": records }));
+        assert!((0..3).all(|index| response["offsets"][index]["offset"] == offset), "{offset}: {response}");
     };
     // Records are checked as they come, so that a skipped one does not look like a timeout.
     let mut next = [0; 3];
     let mut read_until = |count: u64| {
-        wait_until("the records", PATIENCE, || {
+        wait_until("the records", WAIT_TIMEOUT, || {
             for record in proxy.read(&instance, 20, 0) {
                 let next = &mut next[record["partition"].as_u64().expect("a number") as usize];
                 assert_eq!(record["value"], *next, "{record}");

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use raftsman_testkit::{PATIENCE, http, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, http, wait_until};
 use serde_json::{Value, json};
 
 use crate::cluster::registry::rig::RegistryCluster;
@@ -29,7 +29,7 @@ impl Node {
         node.set("console.listener", &console.to_string());
         node.launch_through(&["prlimit", "--core=0", &format!("--data={}", 512 * MIB)]);
         registry.cluster.start_nodes();
-        wait_until("the proxy to serve", PATIENCE, || send(proxy, "GET /topics", "").status == 200);
+        wait_until("the proxy to serve", WAIT_TIMEOUT, || send(proxy, "GET /topics", "").status == 200);
         Node { registry, proxy, console }
     }
 
@@ -262,8 +262,8 @@ fn a_registry_that_is_full_rejects_new_schemas() {
         let line = format!("POST /subjects/{number}/versions");
         send(node.registry.address(1), &line, &body.replace('V', &number.to_string()))
     };
-    let refusal = (0..200).map(register).find(|response| response.status != 200).unwrap();
-    assert!(refusal.body.contains("limit of 64 MiB"), "{}", refusal.body);
+    let rejection = (0..200).map(register).find(|response| response.status != 200).unwrap();
+    assert!(rejection.body.contains("limit of 64 MiB"), "{}", rejection.body);
     assert_eq!(register(0).status, 200);
 }
 
@@ -284,7 +284,8 @@ fn all_consumer_instances_can_read_at_once() {
     std::thread::scope(|scope| {
         for instance in instances {
             let read = move || send(node.proxy, &format!("GET {instance}/records?timeout=5000"), "").body;
-            scope.spawn(move || wait_until("the first records", 5 * PATIENCE, || read().contains(r#""offset":0,"#)));
+            scope
+                .spawn(move || wait_until("the first records", 5 * WAIT_TIMEOUT, || read().contains(r#""offset":0,"#)));
         }
     });
 }

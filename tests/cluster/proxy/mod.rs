@@ -3,6 +3,6 @@
 mod consumers;
 mod kills;
 mod memory;
+mod permissions;
 pub mod rig;
-mod rights;
 mod serving;

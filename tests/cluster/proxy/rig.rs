@@ -2,7 +2,7 @@
 
 use std::net::{SocketAddr, TcpStream};
 
-use raftsman_testkit::{PATIENCE, ProcessCluster, http, wait_until};
+use raftsman_testkit::{ProcessCluster, WAIT_TIMEOUT, http, wait_until};
 use serde_json::{Value, json};
 
 use crate::cluster::registry::rig::{LISTENER, ask};
@@ -29,13 +29,13 @@ impl ProxyClient {
         }
         cluster.start_nodes();
         for client in &clients {
-            wait_until("the proxy to serve", PATIENCE, || client.is_serving());
+            wait_until("the proxy to serve", WAIT_TIMEOUT, || client.is_serving());
         }
         clients
     }
 
     pub fn is_serving(&self) -> bool {
-        ask(self.address, &self.header, "GET", "/", "").is_ok_and(|answer| answer.0 != 503)
+        ask(self.address, &self.header, "GET", "/", "").is_ok_and(|response| response.0 != 503)
     }
 
     pub fn in_format(&self, format: &'static str) -> ProxyClient {
@@ -63,9 +63,9 @@ impl ProxyClient {
 
     #[track_caller]
     pub fn succeed(&self, method: &str, path: &str, body: &str) -> Value {
-        let (status, answer) = self.ask(method, path, body);
-        assert!(status < 300, "{method} {path}: {status} {answer}");
-        answer
+        let (status, response) = self.ask(method, path, body);
+        assert!(status < 300, "{method} {path}: {status} {response}");
+        response
     }
 
     #[track_caller]
@@ -80,8 +80,8 @@ impl ProxyClient {
 
     /// The `error_code` of the answer, or else its status.
     pub fn code(&self, method: &str, path: &str, body: &str) -> u64 {
-        let (status, answer) = self.ask(method, path, body);
-        answer["error_code"].as_u64().unwrap_or(status.into())
+        let (status, response) = self.ask(method, path, body);
+        response["error_code"].as_u64().unwrap_or(status.into())
     }
 
     /// The samples of the proxy's metrics, without the prefix of their names.
@@ -111,9 +111,9 @@ impl ProxyClient {
     /// Reads until there are at least this many records.
     pub fn read(&self, instance: &str, max_bytes: usize, count: usize) -> Vec<Value> {
         let mut records = Vec::new();
-        wait_until("the records", PATIENCE, || {
-            let answer = self.get(&format!("{instance}/records?max_bytes={max_bytes}"));
-            records.extend_from_slice(answer.as_array().expect("records come as a list"));
+        wait_until("the records", WAIT_TIMEOUT, || {
+            let response = self.get(&format!("{instance}/records?max_bytes={max_bytes}"));
+            records.extend_from_slice(response.as_array().expect("records come as a list"));
             records.len() >= count
         });
         records

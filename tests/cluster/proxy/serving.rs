@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::Shutdown;
 
 use raftsman_client::partition_for_key;
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
 use serde_json::{Value, json};
 
 use super::rig::{ProxyClient, records, values};
@@ -19,8 +19,8 @@ pub fn start(more: &[(&str, &str)]) -> (ProxyClient, ProcessCluster) {
 fn records_are_written_and_read_over_http() {
     let (proxy, _cluster) = start(&[("auto.create.topics.enable", "true")]);
     each_format_comes_back_as_it_was_written(&proxy);
-    a_refused_request_writes_nothing(&proxy);
-    a_stream_is_answered_while_it_is_sent(&proxy);
+    a_rejected_request_writes_nothing(&proxy);
+    a_stream_gets_a_response_while_it_is_sent(&proxy);
     no_record_fails_because_of_its_neighbors(&proxy);
     all_of_that_is_counted(&proxy);
     no_record_is_skipped(&proxy);
@@ -51,7 +51,7 @@ fn each_format_comes_back_as_it_was_written(proxy: &ProxyClient) {
     }
 }
 
-fn a_refused_request_writes_nothing(proxy: &ProxyClient) {
+fn a_rejected_request_writes_nothing(proxy: &ProxyClient) {
     let good = r#"{"records":[{"value":"AA=="}]}"#;
     for (format, body, code) in [
         ("json", r#"{"records":[{"value":1},{"vaule":1}]}"#, 422),
@@ -74,18 +74,18 @@ fn a_refused_request_writes_nothing(proxy: &ProxyClient) {
     assert_eq!(proxy.get("/topics/avro/partitions/0/offsets"), json!({ "beginning_offset": 0, "end_offset": 2 }));
 }
 
-fn a_stream_is_answered_while_it_is_sent(proxy: &ProxyClient) {
+fn a_stream_gets_a_response_while_it_is_sent(proxy: &ProxyClient) {
     let path = format!("/v3/clusters/{}/topics/avro/records", proxy.cluster_id());
     let stream = proxy.with_header("Transfer-Encoding: chunked").begin("POST", &path);
-    let mut answers = BufReader::new(&stream).lines().map_while(Result::ok).filter(|line| line.starts_with('{'));
+    let mut responses = BufReader::new(&stream).lines().map_while(Result::ok).filter(|line| line.starts_with('{'));
     let mut send = |chunk: &str| -> Value {
         write!(&stream, "{:x}\r\n{chunk}\r\n", chunk.len()).expect("the stream is open");
-        answers.next().and_then(|line| line.parse().ok()).expect("each record is answered")
+        responses.next().and_then(|line| line.parse().ok()).expect("each record is answered")
     };
     let first =
         r#"{"value":{"data":"}"},"headers":[{"name":"h","value":"AQ"}],"timestamp":"2020-01-01T01:00:00+01:00"}"#;
-    let answer = send(&format!("{first}\n{{\"value\":"));
-    assert_eq!([&answer["offset"], &answer["value"]["schema_id"]], [2, 1], "{answer}");
+    let response = send(&format!("{first}\n{{\"value\":"));
+    assert_eq!([&response["offset"], &response["value"]["schema_id"]], [2, 1], "{response}");
     assert_eq!(send(r#"{"data":5}}"#)["error_code"], 42205);
     assert_eq!(send(r#"{"key":{"type":"STRING","data":"k"}}"#)["offset"], 3);
     assert_eq!(send(",")["error_code"], 400);
@@ -123,7 +123,7 @@ fn all_of_that_is_counted(proxy: &ProxyClient) {
     ] {
         assert!(metrics.iter().any(|line| line == sample), "{sample}: {metrics:#?}");
     }
-    wait_until("the memory to be returned", PATIENCE, || proxy.metrics().iter().any(|it| it == "buffered_bytes 0"));
+    wait_until("the memory to be returned", WAIT_TIMEOUT, || proxy.metrics().iter().any(|it| it == "buffered_bytes 0"));
 }
 
 fn no_record_is_skipped(proxy: &ProxyClient) {
@@ -147,8 +147,8 @@ fn no_record_is_skipped(proxy: &ProxyClient) {
     assert_eq!(values(&proxy.read(&instance, 1, 1)), [1]);
     assert_eq!(values(&proxy.read(&instance, 1_000, 2)), [2, 3]);
     for _ in 0..2 {
-        let (status, refusal) = proxy.ask("GET", &format!("{reading}?timeout=60000"), "");
-        assert!(status == 422 && refusal.to_string().contains("offset 4 of steps-0"), "{refusal}");
+        let (status, rejection) = proxy.ask("GET", &format!("{reading}?timeout=60000"), "");
+        assert!(status == 422 && rejection.to_string().contains("offset 4 of steps-0"), "{rejection}");
     }
     proxy.succeed("POST", &offsets, "");
     assert_eq!(proxy.get(&offsets)["offsets"][0]["offset"], 4);
@@ -168,13 +168,13 @@ fn members_share_partitions_and_find_new_topics(proxy: &ProxyClient) {
     let topics = format!("/v3/clusters/{}/topics", proxy.cluster_id());
     assert_eq!(proxy.code("POST", &topics, r#"{"topic_name":"new-1","partitions_count":6}"#), 201);
     let count = |member| proxy.get(&format!("{member}/assignments"))["partitions"].as_array().map(Vec::len);
-    wait_until("both members to have partitions", PATIENCE, || members.iter().all(|it| count(it) == Some(3)));
+    wait_until("both members to have partitions", WAIT_TIMEOUT, || members.iter().all(|it| count(it) == Some(3)));
     proxy.succeed("DELETE", &members[0], "");
-    wait_until("one member to have all", PATIENCE, || count(&members[1]) == Some(6));
+    wait_until("one member to have all", WAIT_TIMEOUT, || count(&members[1]) == Some(6));
     proxy.succeed("POST", "/topics/new-1", r#"{"records":[{"key":{ "z": 1.10, "a": 2 }}]}"#);
     assert_eq!(proxy.read(&members[1], 1, 1)[0]["partition"], partition_for_key(br#"{"z":1.10,"a":2}"#, 6));
     proxy.succeed("DELETE", &format!("{topics}/new-1"), "");
-    wait_until("the topic to be gone", PATIENCE, || count(&members[1]) == Some(0));
+    wait_until("the topic to be gone", WAIT_TIMEOUT, || count(&members[1]) == Some(0));
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn instances_are_limited_and_idle_ones_end() {
     let created = proxy.post("/consumers/g", &json!({ "name": "a b" }));
     assert_eq!(created["base_uri"], "https://kafka1.example/rest/consumers/g/instances/a%20b");
     for code in [429, 200] {
-        wait_until("the limit, and then room", PATIENCE, || proxy.code("POST", "/consumers/g", "") == code);
+        wait_until("the limit, and then room", WAIT_TIMEOUT, || proxy.code("POST", "/consumers/g", "") == code);
     }
     assert_eq!(proxy.code("GET", "/consumers/g/instances/a%20b/records", ""), 40403);
 }

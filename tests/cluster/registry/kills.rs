@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use raftsman_testkit::{PATIENCE, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 
 use super::rig::{JSON, RegistryCluster, ask, record_named};
 
@@ -29,7 +29,7 @@ fn register_until(is_over: &AtomicBool, client: usize, nodes: &[SocketAddr], ack
         let name = format!("c{client}t{turn}");
         let path = format!("/subjects/{name}/versions");
         let id = match ask(nodes[turn % nodes.len()], JSON, "POST", &path, &record_named(&name)) {
-            Ok((200, answer)) if answer.is_object() => answer["id"].as_i64().expect("an id"),
+            Ok((200, response)) if response.is_object() => response["id"].as_i64().expect("an id"),
             // The node is dead, or was killed in the middle of its answer.
             Ok((200 | 500, _)) | Err(_) => continue,
             Ok(other) => panic!("{name} is refused: {other:?}"),
@@ -38,8 +38,8 @@ fn register_until(is_over: &AtomicBool, client: usize, nodes: &[SocketAddr], ack
         assert_eq!(earlier, None, "id {id} is also given to {name}");
         for node in nodes {
             match ask(*node, JSON, "GET", &format!("/schemas/ids/{id}"), "") {
-                Ok((200, answer)) if answer.is_object() => {
-                    assert!(answer["schema"].as_str().is_some_and(|text| text.contains(&name)), "{name}: {answer}");
+                Ok((200, response)) if response.is_object() => {
+                    assert!(response["schema"].as_str().is_some_and(|text| text.contains(&name)), "{name}: {response}");
                 }
                 Ok((200 | 500, _)) | Err(_) => {}
                 Ok(other) => panic!("{node} does not know {name}, which is acknowledged: {other:?}"),
@@ -64,7 +64,7 @@ fn no_id_is_given_twice_and_no_schema_is_lost() {
         let await_progress = || {
             let count = || acknowledged.lock().unwrap().len();
             let before = count();
-            wait_until("further registrations", PATIENCE, || count() >= before + 2 * CLIENTS);
+            wait_until("further registrations", WAIT_TIMEOUT, || count() >= before + 2 * CLIENTS);
         };
         for _ in 0..KILLS {
             await_progress();

@@ -3,7 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, http, wait_until_some};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, http, wait_until_some};
 use serde_json::{Value, json};
 
 pub const LISTENER: &str = "schema.registry.listener";
@@ -43,7 +43,7 @@ impl RegistryCluster {
     }
 
     pub fn ask_with(&self, node: i32, headers: &str, method: &str, path: &str, body: &str) -> (u16, Value) {
-        wait_until_some("the registry to answer", PATIENCE, || {
+        wait_until_some("the registry to answer", WAIT_TIMEOUT, || {
             ask(self.address(node), headers, method, path, body).ok()
         })
     }
@@ -51,9 +51,9 @@ impl RegistryCluster {
     /// Returns the schema's id.
     pub fn register(&self, subject: &str, schema_type: &str, text: &str) -> i32 {
         let body = json!({ "schemaType": schema_type, "schema": text }).to_string();
-        let (status, answer) = self.ask(1, "POST", &format!("/subjects/{subject}/versions"), &body);
-        assert_eq!(status, 200, "{answer}");
-        answer["id"].as_i64().and_then(|id| id.try_into().ok()).expect("the answer has an id")
+        let (status, response) = self.ask(1, "POST", &format!("/subjects/{subject}/versions"), &body);
+        assert_eq!(status, 200, "{response}");
+        response["id"].as_i64().and_then(|id| id.try_into().ok()).expect("the answer has an id")
     }
 }
 

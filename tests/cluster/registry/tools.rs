@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 
-use raftsman_testkit::{PATIENCE, Password, ProcessCluster, Protection, RunningCommand};
+use raftsman_testkit::{Password, ProcessCluster, Protection, RunningCommand, WAIT_TIMEOUT};
 use tempfile::TempDir;
 
 use super::rig::RegistryCluster;
@@ -18,7 +18,7 @@ const ANNS_ORDER: &str = r#"{"customer":{"name":"Änn"}}"#;
 /// A closed node, and a folder with schemas and with properties for the node and its registry.
 struct Desk {
     cluster: ProcessCluster,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Desk {
@@ -40,7 +40,7 @@ impl Desk {
              schema.registry.ssl.truststore.location={}\n",
             certificates.trusted().display()
         );
-        let folder = tempfile::tempdir().expect("a folder can be made");
+        let directory = tempfile::tempdir().expect("a folder can be made");
         for (name, text) in [
             ("client", cluster.access().identity.properties().as_str()),
             ("registry", &registry),
@@ -50,20 +50,20 @@ impl Desk {
             ("parcel.proto", PARCEL),
             ("note.json", NOTE),
         ] {
-            fs::write(folder.path().join(name), text).expect("a file can be written");
+            fs::write(directory.path().join(name), text).expect("a file can be written");
         }
-        Desk { cluster, folder }
+        Desk { cluster, directory }
     }
 
     /// Runs a command with this input, and checks its exit code and a part of what it prints.
     #[track_caller]
     fn run(&self, line: &str, input: &str, code: i32, expected: &str) {
-        let path = self.folder.path().join("input");
+        let path = self.directory.path().join("input");
         fs::write(&path, input).expect("a file can be written");
         let mut tool = RunningCommand::start(&Vec::from_iter(line.split_whitespace()), |command| {
-            command.current_dir(self.folder.path()).stdin(File::open(path).expect("the file is there"));
+            command.current_dir(self.directory.path()).stdin(File::open(path).expect("the file is there"));
         });
-        let (status, printed) = (tool.wait(PATIENCE), tool.output());
+        let (status, printed) = (tool.wait(WAIT_TIMEOUT), tool.output());
         assert!(status.code() == Some(code) && printed.contains(expected), "{line}: {status}\n{printed}");
         assert!(code != 0 || !printed.contains("without effect"), "{line}: {printed}");
     }
@@ -92,7 +92,7 @@ fn schemas_are_registered_and_records_written_and_read_with_them() {
     let desk = Desk::start();
     register_and_show(&desk);
     write_and_read(&desk);
-    refuse_and_skip(&desk);
+    reject_and_skip(&desk);
     for subject in [".", ".."] {
         desk.schemas(&format!("register customer.avsc --subject {subject}"), 0, "");
         desk.schemas(&format!("show {subject}"), 0, "Customer");
@@ -139,7 +139,7 @@ fn write_and_read(desk: &Desk) {
     desk.console(all, "", 0, &lines);
 }
 
-fn refuse_and_skip(desk: &Desk) {
+fn reject_and_skip(desk: &Desk) {
     let json = "kafka-json-schema-console-producer --topic notes value.schema.file=note.json parse.key=true \
                 key.serializer=StringSerializer";
     desk.console(json, "a\t{\"n\":\"x\"}", 1, "line 1: the value does not fit its schema");

@@ -7,7 +7,7 @@ use raftsman_client::{
     TransactionalProducer,
 };
 use raftsman_records::Compression;
-use raftsman_testkit::{PATIENCE, read_committed_log, wait_until};
+use raftsman_testkit::{WAIT_TIMEOUT, read_committed_log, wait_until};
 use raftsman_types::ErrorCode;
 
 use super::rig::RegistryCluster;
@@ -24,12 +24,12 @@ async fn write(producer: &Producer, record: ProducerRecord) -> Result<Option<i64
 }
 
 #[track_caller]
-fn assert_refused(error: &ClientError, words: &str) {
+fn assert_rejected(error: &ClientError, words: &str) {
     assert!(error.code() == Some(ErrorCode::InvalidRecord) && error.to_string().contains(words), "{error}");
 }
 
 #[test]
-fn every_leader_takes_a_schema_once_it_is_registered_and_producers_go_on_after_a_refusal() {
+fn every_leader_takes_a_schema_once_it_is_registered_and_producers_go_on_after_a_rejection() {
     let registry = RegistryCluster::start(3, &[]);
     let (tools, access) = (registry.cluster.tools(), registry.cluster.access());
     let switches = ["confluent.value.schema.validation", "schema.validation.payload"];
@@ -44,14 +44,14 @@ fn every_leader_takes_a_schema_once_it_is_registered_and_producers_go_on_after_a
     let options = ProducerOptions { is_idempotent: true, compression: Compression::Zstd, ..ProducerOptions::default() };
     let producer = Producer::new(client.clone(), options);
     for partition in 0..3 {
-        let refusal = runtime.block_on(write(&producer, order(partition, 1, &[1]))).unwrap_err();
-        assert_refused(&refusal, "schema 1, which is not registered under orders-value");
+        let rejection = runtime.block_on(write(&producer, order(partition, 1, &[1]))).unwrap_err();
+        assert_rejected(&rejection, "schema 1, which is not registered under orders-value");
     }
     let id = registry.register("orders-value", "AVRO", ORDER);
     runtime.block_on(async {
         for partition in 0..3 {
             assert_eq!(write(&producer, order(partition, id, &[1])).await.unwrap(), Some(0));
-            assert_refused(&write(&producer, order(partition, id, &[])).await.unwrap_err(), "paid");
+            assert_rejected(&write(&producer, order(partition, id, &[])).await.unwrap_err(), "paid");
             assert_eq!(write(&producer, order(partition, id, &[0])).await.unwrap(), Some(1));
         }
 
@@ -61,11 +61,11 @@ fn every_leader_takes_a_schema_once_it_is_registered_and_producers_go_on_after_a
         transaction.send(order(0, id, &[1])).await.unwrap().await.unwrap();
         drop(transaction.send(order(0, id + 1, &[1])).await.unwrap());
         let Err(ClientError::Aborted { cause }) = transaction.commit().await else { panic!("it is not aborted") };
-        assert_refused(&cause, "not registered");
+        assert_rejected(&cause, "not registered");
         let mut transaction = transactional.begin().await.unwrap();
         drop(transaction.send(order(0, id, &[0])).await.unwrap());
         transaction.commit().await.unwrap();
     });
-    let committed = || runtime.block_on(read_committed_log(access.clone(), "orders", 3, PATIENCE)).unwrap().len();
-    wait_until("the commit's marker", PATIENCE, || committed() == 7);
+    let committed = || runtime.block_on(read_committed_log(access.clone(), "orders", 3, WAIT_TIMEOUT)).unwrap().len();
+    wait_until("the commit's marker", WAIT_TIMEOUT, || committed() == 7);
 }

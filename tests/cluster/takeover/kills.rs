@@ -4,9 +4,9 @@
 use std::ops::Range;
 
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles, FaultyDisk};
-use raftsman_testkit::{ClusterOptions, Load, PATIENCE, ProcessCluster, ProcessNode, wait_until};
+use raftsman_testkit::{ClusterOptions, Load, ProcessCluster, ProcessNode, WAIT_TIMEOUT, wait_until};
 
-use super::{BACK, files, give_back, is_marked, load, metadata_folder};
+use super::{BACK, files, give_back, is_marked, load, metadata_directory};
 
 /// Three controllers with brokers, and node 4, which is only a broker.
 struct Run {
@@ -40,7 +40,7 @@ impl Run {
         disk.add_fault(DiskFault::Stalled(DiskCall::Flush, DiskFiles::All));
         self.cluster.nodes.iter_mut().for_each(|node| node.start_command(command));
         let what = format!("flush {flush} of node {victim} in {command:?}");
-        wait_until(&what, PATIENCE, || disk.hits() > hits || is_through(self.cluster.node(victim)));
+        wait_until(&what, WAIT_TIMEOUT, || disk.hits() > hits || is_through(self.cluster.node(victim)));
         let was_cut_short = !is_through(self.cluster.node(victim));
         self.cluster.nodes.iter_mut().for_each(ProcessNode::kill);
         disk.repair();
@@ -57,7 +57,7 @@ impl Run {
             let mut now = files(&node.data());
             if is_marked(node) {
                 let is_own = |path: &std::path::PathBuf| {
-                    path.ends_with("meta.properties") || path.starts_with(metadata_folder(node).join("store"))
+                    path.ends_with("meta.properties") || path.starts_with(metadata_directory(node).join("store"))
                 };
                 now.retain(|path, _| !is_own(path));
                 let is_unchanged = now == before.into_iter().filter(|(path, _)| !is_own(path)).collect();
@@ -71,7 +71,7 @@ impl Run {
 
     fn complete_takeover(&mut self) {
         self.cluster.start_nodes();
-        self.load.wait_for_acks(10, PATIENCE);
+        self.load.wait_for_acks(10, WAIT_TIMEOUT);
     }
 
     /// Kills the way back and the takeover at the same flush. Returns whether either had that many.

@@ -2,13 +2,13 @@
 //! that `takeover --back` leaves. `tests/takeover` has the real Kafka.
 
 mod kills;
-mod refusals;
+mod rejections;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftsman_testkit::{ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster, ProcessNode, Protection};
+use raftsman_testkit::{ClusterOptions, Load, LoadOptions, ProcessCluster, ProcessNode, Protection, WAIT_TIMEOUT};
 
 const TOPIC: &str = "orders";
 const BACK: [&str; 2] = ["takeover", "--back"];
@@ -16,7 +16,7 @@ const BACK: [&str; 2] = ["takeover", "--back"];
 fn load(cluster: &ProcessCluster, replicas: usize) -> Load {
     cluster.tools().create_topic(TOPIC, 2, replicas);
     let load = Load::start(cluster.access(), LoadOptions { in_flight_max: 2, ..LoadOptions::new(TOPIC, 2) });
-    load.wait_for_acks(20, PATIENCE);
+    load.wait_for_acks(20, WAIT_TIMEOUT);
     load
 }
 
@@ -25,8 +25,8 @@ fn give_back(nodes: &mut [ProcessNode]) {
     nodes.iter_mut().for_each(ProcessNode::kill);
     nodes.iter_mut().for_each(|node| node.start_command(&BACK));
     for node in nodes {
-        assert!(node.wait_for_exit(PATIENCE).success(), "{}", node.output());
-        assert!(!is_marked(node) && !metadata_folder(node).join("store").exists());
+        assert!(node.wait_for_exit(WAIT_TIMEOUT).success(), "{}", node.output());
+        assert!(!is_marked(node) && !metadata_directory(node).join("store").exists());
     }
 }
 
@@ -38,7 +38,7 @@ fn kafkas_cluster(nodes: usize) -> ProcessCluster {
     cluster
 }
 
-fn metadata_folder(node: &ProcessNode) -> PathBuf {
+fn metadata_directory(node: &ProcessNode) -> PathBuf {
     node.data().join("__cluster_metadata-0")
 }
 
@@ -49,8 +49,8 @@ fn is_marked(node: &ProcessNode) -> bool {
 }
 
 /// The content of all files that Kafka reads.
-fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let paths = fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
+fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let paths = fs::read_dir(directory).expect("a folder").map(|entry| entry.expect("an entry").path());
     let kafkas = paths.filter(|path| !path.ends_with(".lock") && path.extension().is_none_or(|end| end != "tmp"));
     kafkas
         .flat_map(
@@ -81,14 +81,14 @@ fn a_closed_cluster_changes_sides_twice_under_the_same_clients() {
         commands.map(|(tool, arguments)| cluster.tools().run(tool, arguments).unwrap())
     };
     cluster.node(1).wait_for_line(&["ready"]);
-    let before = raftsman_testkit::wait_until_some("the setting to be known", PATIENCE, || {
+    let before = raftsman_testkit::wait_until_some("the setting to be known", WAIT_TIMEOUT, || {
         Some(facts(&cluster))
             .filter(|[_, settings, _, topic]| settings.contains("987654321") && topic.contains("987654321"))
     });
     for _ in 0..2 {
         give_back(&mut cluster.nodes);
         cluster.start_nodes();
-        load.wait_for_acks(20, PATIENCE);
+        load.wait_for_acks(20, WAIT_TIMEOUT);
         assert_eq!(facts(&cluster), before);
     }
     load.stop_and_check();
@@ -100,7 +100,7 @@ fn a_node_that_is_given_up_joins_later() {
     let before = files(&cluster.node(1).data());
     cluster.nodes[..2].iter_mut().for_each(ProcessNode::start);
     cluster.node(2).wait_for_line(&["takeover: waiting for node 3", "Nothing has changed", "takeover.without"]);
-    assert_eq!(cluster.node(1).stop(PATIENCE).unwrap().code(), Some(143));
+    assert_eq!(cluster.node(1).stop(WAIT_TIMEOUT).unwrap().code(), Some(143));
     assert_eq!(files(&cluster.node(1).data()), before);
 
     cluster.node(1).set("takeover.without", "3");
@@ -111,7 +111,7 @@ fn a_node_that_is_given_up_joins_later() {
     cluster.tools().wait_until_in_sync(TOPIC, 2);
 
     // It needs no metadata of its own for that.
-    let snapshot = files(&metadata_folder(cluster.node(3))).into_keys().next().unwrap();
+    let snapshot = files(&metadata_directory(cluster.node(3))).into_keys().next().unwrap();
     fs::write(snapshot, "damaged").unwrap();
     cluster.start_nodes();
     cluster.tools().wait_until_in_sync(TOPIC, 3);

@@ -10,7 +10,7 @@ const LOGIN_HANDLER: &str = "org.apache.kafka.common.security.oauthbearer.OAuthB
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expected {
     Success,
-    LoginRefused,
+    AuthenticationRejected,
     CertificateExpired,
     CertificateForeign,
     RightMissing,

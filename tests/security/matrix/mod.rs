@@ -15,33 +15,33 @@ use node::MatrixNode;
 pub use node::create_delegation_token;
 
 /// Words with which a client reports each kind of refusal. None of them is about a timeout.
-struct Refusals {
-    login: &'static str,
+struct Rejections {
+    auth: &'static str,
     expired_certificate: &'static str,
     foreign_certificate: &'static str,
     right: &'static str,
 }
 
 /// Runs the cases that a client can express. `run` returns `ok` or an error's text for each.
-fn check(is_possible: fn(&Case) -> bool, run: impl Fn(&[Case]) -> Vec<String>, refusals: &Refusals) {
+fn check(is_possible: fn(&Case) -> bool, run: impl Fn(&[Case]) -> Vec<String>, rejections: &Rejections) {
     let node = MatrixNode::start();
     let cases: Vec<Case> = node.cases().into_iter().filter(is_possible).collect();
     let outcomes = run(&cases);
     assert_eq!(outcomes.len(), cases.len(), "{outcomes:#?}");
     let is_wrong = |(case, outcome): &(&Case, &String)| match case.expected {
         Expected::Success => *outcome != "ok",
-        Expected::LoginRefused => !outcome.contains(refusals.login),
-        Expected::CertificateExpired => !outcome.contains(refusals.expired_certificate),
-        Expected::CertificateForeign => !outcome.contains(refusals.foreign_certificate),
-        Expected::RightMissing => !outcome.contains(refusals.right),
+        Expected::AuthenticationRejected => !outcome.contains(rejections.auth),
+        Expected::CertificateExpired => !outcome.contains(rejections.expired_certificate),
+        Expected::CertificateForeign => !outcome.contains(rejections.foreign_certificate),
+        Expected::RightMissing => !outcome.contains(rejections.right),
     };
     let describe = |(case, outcome): (&Case, &String)| format!("{}: not {:?}, but {outcome}", case.name, case.expected);
     let wrong: Vec<String> = cases.iter().zip(&outcomes).filter(is_wrong).map(describe).collect();
     assert!(wrong.is_empty(), "{} of {} cases:\n{}", wrong.len(), cases.len(), wrong.join("\n"));
 }
 
-const LIBRDKAFKA: Refusals = Refusals {
-    login: "SASL authentication error",
+const LIBRDKAFKA: Rejections = Rejections {
+    auth: "SASL authentication error",
     expired_certificate: "alert certificate expired",
     foreign_certificate: "alert certificate unknown",
     right: "Topic authorization failed",
@@ -49,26 +49,26 @@ const LIBRDKAFKA: Refusals = Refusals {
 
 #[test]
 fn our_tools() {
-    let refusals = Refusals {
-        login: "rejected the authentication",
+    let rejections = Rejections {
+        auth: "rejected the authentication",
         expired_certificate: "expired",
         foreign_certificate: "certificate",
         right: "TOPIC_AUTHORIZATION_FAILED",
     };
-    check(|_| true, |cases| cases.iter().map(clients::our_tools).collect(), &refusals);
+    check(|_| true, |cases| cases.iter().map(clients::our_tools).collect(), &rejections);
 }
 
 #[test]
 #[ignore = "needs Java"]
 fn java() {
     require(&[Need::Jdk]);
-    let refusals = Refusals {
-        login: "SaslAuthenticationException",
+    let rejections = Rejections {
+        auth: "SaslAuthenticationException",
         expired_certificate: "SslAuthenticationException",
         foreign_certificate: "SslAuthenticationException",
         right: "TopicAuthorizationException",
     };
-    check(|_| true, clients::java, &refusals);
+    check(|_| true, clients::java, &rejections);
 }
 
 #[test]
@@ -82,26 +82,26 @@ fn librdkafka() {
 #[ignore = "needs Python"]
 fn kafka_python() {
     require(&[Need::Python]);
-    let refusals = Refusals {
-        login: "SaslAuthenticationFailedError",
+    let rejections = Rejections {
+        auth: "SaslAuthenticationFailedError",
         expired_certificate: "CERTIFICATE_EXPIRED",
         foreign_certificate: "CERTIFICATE_UNKNOWN",
         right: "TopicAuthorizationFailedError",
     };
-    check(|case| !case.is_delegation_token, |cases| clients::python("kafka-python", cases), &refusals);
+    check(|case| !case.is_delegation_token, |cases| clients::python("kafka-python", cases), &rejections);
 }
 
 #[test]
 #[ignore = "long: compiles franz-go, and needs Go"]
 fn franz_go() {
     require(&[Need::Go]);
-    let refusals = Refusals {
-        login: "SASL_AUTHENTICATION_FAILED",
+    let rejections = Rejections {
+        auth: "SASL_AUTHENTICATION_FAILED",
         expired_certificate: "tls: expired certificate",
         foreign_certificate: "tls: unknown certificate",
         right: "TOPIC_AUTHORIZATION_FAILED",
     };
-    check(|_| true, clients::franz_go, &refusals);
+    check(|_| true, clients::franz_go, &rejections);
 }
 
 /// Debian's kcat has a librdkafka before 2.6.1, whose SCRAM nonce Kafka 4 refuses.

@@ -75,25 +75,26 @@ impl MatrixNode {
             for scram in [None, Some(ScramMechanism::Sha256), Some(ScramMechanism::Sha512)] {
                 let right = Password::of(USER, scram);
                 let wrong = Password { secret: "wrong".to_owned(), ..right.clone() };
-                cases.push(self.login(listener, "right", right, Expected::Success));
-                cases.push(self.login(listener, "wrong", wrong, Expected::LoginRefused));
+                cases.push(self.auth(listener, "right", right, Expected::Success));
+                cases.push(self.auth(listener, "wrong", wrong, Expected::AuthenticationRejected));
             }
-            let by_token = self.login(listener, "token", token.clone(), Expected::Success);
+            let by_token = self.auth(listener, "token", token.clone(), Expected::Success);
             cases.push(Case { is_delegation_token: true, ..by_token });
             cases.push(self.bearer(listener, "signed", &self.issuer, Expected::Success));
         }
-        cases.push(self.bearer("sasl_ssl", "foreign", &TokenIssuer::new(), Expected::LoginRefused));
+        cases.push(self.bearer("sasl_ssl", "foreign", &TokenIssuer::new(), Expected::AuthenticationRejected));
         let scram = |user| Password::of(user, Some(ScramMechanism::Sha512));
-        cases.push(self.login("sasl_ssl", "unknown-user", scram("nobody"), Expected::LoginRefused));
+        cases.push(self.auth("sasl_ssl", "unknown-user", scram("nobody"), Expected::AuthenticationRejected));
         for topic in [ANONYMOUS_TOPIC, "absent"] {
-            cases.push(Case { topic, ..self.login("sasl_ssl", topic, scram(USER), Expected::RightMissing) });
+            cases.push(Case { topic, ..self.auth("sasl_ssl", topic, scram(USER), Expected::RightMissing) });
         }
         cases
     }
 
     fn certificate_cases(&self) -> Vec<Case> {
         // The same name, so that clients send the certificate although they are told who is trusted.
-        let name = self.certificates.trusted().parent().and_then(|folder| folder.file_name()).map(ToOwned::to_owned);
+        let name =
+            self.certificates.trusted().parent().and_then(|directory| directory.file_name()).map(ToOwned::to_owned);
         let foreign = Certificates::create(&self.files.path().join(name.expect("the authority has a folder")));
         let presenting = |name, certificate, expected| {
             let mut case = self.case("mutual", name, expected);
@@ -109,7 +110,7 @@ impl MatrixNode {
         ]
     }
 
-    fn login(&self, listener: &str, name: &str, password: Password, expected: Expected) -> Case {
+    fn auth(&self, listener: &str, name: &str, password: Password, expected: Expected) -> Case {
         let mut case = self.case(listener, &format!("{}-{name}", password.mechanism()), expected);
         case.access.identity.password = Some(password);
         case

@@ -8,7 +8,7 @@ pub fn body(s: &Struct) -> String {
     let mut text = String::new();
     for field in &s.fields {
         if field.tag.is_some() {
-            text += &refuse_where_absent(field, s);
+            text += &reject_where_absent(field, s);
         } else {
             text += &untagged(field, s);
         }
@@ -26,16 +26,16 @@ fn label(field: &Field, s: &Struct) -> String {
     format!("\"{}.{}\"", s.name, field.name)
 }
 
-fn refusal(field: &Field, s: &Struct) -> String {
+fn rejection(field: &Field, s: &Struct) -> String {
     format!("return Err(EncodeError::UnsupportedField {{ field: {}, version }});\n", label(field, s))
 }
 
 /// Code that returns an error if a tagged field is set in a version without it, unless the field
 /// may be dropped.
-fn refuse_where_absent(field: &Field, s: &Struct) -> String {
+fn reject_where_absent(field: &Field, s: &Struct) -> String {
     match condition(field.versions, s.versions) {
         Some(present) if !field.ignorable => {
-            format!("if {} && {} {{\n{}}}\n", negated(&present), differs(field), refusal(field, s))
+            format!("if {} && {} {{\n{}}}\n", negated(&present), differs(field), rejection(field, s))
         }
         _ => String::new(),
     }
@@ -55,7 +55,7 @@ fn untagged(field: &Field, s: &Struct) -> String {
         None => write,
         Some(present) if field.ignorable => format!("if {present} {{\n{write}}}\n"),
         Some(present) => {
-            format!("if {present} {{\n{write}}} else if {} {{\n{}}}\n", differs(field), refusal(field, s))
+            format!("if {present} {{\n{write}}} else if {} {{\n{}}}\n", differs(field), rejection(field, s))
         }
     }
 }

@@ -12,8 +12,8 @@ use super::{NOTICES, Product, Tree};
 use crate::cargo::execute;
 
 fn layer(product: &Product, scratch: &Path) -> io::Result<Vec<u8>> {
-    let folder = tempfile::tempdir()?;
-    let files = folder.path().join("image");
+    let directory = tempfile::tempdir()?;
+    let files = directory.path().join("image");
     let mut assemble = Command::new("sh");
     assemble.arg("deploy/image/assemble.sh").arg(product.program.canonicalize()?).arg(busybox(scratch)?).arg(&files);
     execute(&mut assemble).map_err(io::Error::other)?;

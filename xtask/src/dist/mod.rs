@@ -59,13 +59,13 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), String> {
     run_in(arguments, &target().join("dist"))
 }
 
-fn run_in(Arguments { packages, binary, no_trial }: Arguments, folder: &Path) -> Result<(), String> {
+fn run_in(Arguments { packages, binary, no_trial }: Arguments, directory: &Path) -> Result<(), String> {
     let level = if binary.is_some() { Compression::fast() } else { Compression::best() };
     let program = binary.map_or_else(build, Ok)?;
     let product = Product::of(&program, level).map_err(|error| format!("{}: {error}", program.display()))?;
     for package in &packages {
         let began = Instant::now();
-        let paths = make(&product, package, folder).map_err(|error| format!("{package}: {error}"))?;
+        let paths = make(&product, package, directory).map_err(|error| format!("{package}: {error}"))?;
         for path in &paths {
             let megabytes = path.metadata().map_or(0, |metadata| metadata.len()) as f64 / 1e6;
             println!("{}: {megabytes:.1} MB, made in {:.1} s", path.display(), began.elapsed().as_secs_f64());
@@ -92,11 +92,11 @@ fn build() -> Result<PathBuf, String> {
     }
     execute(&mut build)?;
     let program = target().join(triple).join("release/raftsman");
-    size::check(&program, size::TEXT_BYTES_MAX)?;
+    size::check(&program, size::MAX_TEXT_BYTES)?;
     Ok(program)
 }
 
-fn make(product: &Product, package: &str, folder: &Path) -> io::Result<Vec<PathBuf>> {
+fn make(product: &Product, package: &str, directory: &Path) -> io::Result<Vec<PathBuf>> {
     let (version, architecture) = (&product.version, std::env::consts::ARCH);
     let files = match package {
         "archive" => vec![(format!("raftsman-{version}-{architecture}-linux.tar.gz"), product.archive()?)],
@@ -104,10 +104,10 @@ fn make(product: &Product, package: &str, folder: &Path) -> io::Result<Vec<PathB
         "wheel" => vec![(wheel::name(version), wheel::package(product)?)],
         "npm" => npm::packages(product)?,
         "junit" => junit::files(product)?,
-        _ => vec![(format!("raftsman-{version}-{architecture}-image.tar"), image::package(product, folder)?)],
+        _ => vec![(format!("raftsman-{version}-{architecture}-image.tar"), image::package(product, directory)?)],
     };
-    fs::create_dir_all(folder)?;
-    files.iter().map(|(name, bytes)| fs::write(folder.join(name), bytes).map(|()| folder.join(name))).collect()
+    fs::create_dir_all(directory)?;
+    files.iter().map(|(name, bytes)| fs::write(directory.join(name), bytes).map(|()| directory.join(name))).collect()
 }
 
 impl Product {
@@ -156,8 +156,8 @@ impl Product {
         }
         tree.file("LICENSE", self.license.as_slice(), 0o644);
         tree.file(NOTICES, self.notices.as_slice(), 0o644);
-        let folder = format!("raftsman-{}/", self.version);
-        compress::gzip(&tree.tar(&folder)?, self.level)
+        let directory = format!("raftsman-{}/", self.version);
+        compress::gzip(&tree.tar(&directory)?, self.level)
     }
 }
 

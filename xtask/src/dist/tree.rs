@@ -14,7 +14,7 @@ pub(super) struct Tree {
 
 #[derive(Debug, Clone)]
 enum Entry {
-    Folder(u32),
+    Directory(u32),
     File { bytes: Vec<u8>, mode: u32 },
     Link(String),
 }
@@ -25,8 +25,8 @@ impl Tree {
     }
 
     /// Adds a folder. The parents of any entry are added automatically.
-    pub(super) fn folder(&mut self, path: &str, mode: u32) {
-        self.add(path, Entry::Folder(mode));
+    pub(super) fn directory(&mut self, path: &str, mode: u32) {
+        self.add(path, Entry::Directory(mode));
     }
 
     pub(super) fn link(&mut self, path: &str, target: &str) {
@@ -35,7 +35,7 @@ impl Tree {
 
     fn add(&mut self, path: &str, entry: Entry) {
         for (at, _) in path.match_indices('/') {
-            self.entries.entry(path[..at].to_owned()).or_insert(Entry::Folder(0o755));
+            self.entries.entry(path[..at].to_owned()).or_insert(Entry::Directory(0o755));
         }
         self.entries.insert(path.to_owned(), entry);
     }
@@ -53,7 +53,7 @@ impl Tree {
         let mut archive = Builder::new(Vec::new());
         for (path, entry) in &self.entries {
             let (kind, mode, bytes, target) = match entry {
-                Entry::Folder(mode) => (EntryType::Directory, *mode, &[][..], ""),
+                Entry::Directory(mode) => (EntryType::Directory, *mode, &[][..], ""),
                 Entry::File { bytes, mode } => (EntryType::Regular, *mode, bytes.as_slice(), ""),
                 Entry::Link(target) => (EntryType::Symlink, 0o777, &[][..], target.as_str()),
             };
@@ -93,16 +93,16 @@ impl Tree {
     }
 
     /// Adds everything below a folder on the disk, with its modes.
-    pub(super) fn copy(&mut self, folder: &Path, into: &str) -> io::Result<()> {
+    pub(super) fn copy(&mut self, directory: &Path, into: &str) -> io::Result<()> {
         use std::os::unix::fs::PermissionsExt;
-        for entry in fs::read_dir(folder)? {
+        for entry in fs::read_dir(directory)? {
             let entry = entry?;
             let (path, metadata) = (Path::new(into).join(entry.file_name()).display().to_string(), entry.metadata()?);
             let mode = metadata.permissions().mode() & 0o7777;
             if metadata.is_symlink() {
                 self.link(&path, &fs::read_link(entry.path())?.display().to_string());
             } else if metadata.is_dir() {
-                self.folder(&path, mode);
+                self.directory(&path, mode);
                 self.copy(&entry.path(), &path)?;
             } else {
                 self.file(&path, fs::read(entry.path())?, mode);

@@ -29,7 +29,7 @@ $consumer --bootstrap-server 127.0.0.1:$port --topic greetings --from-beginning 
 /// A command failed. The error includes its output.
 pub(super) fn run(package: &str, path: &Path) -> Result<String, String> {
     let path = path.canonicalize().map_err(|error| format!("{}: {error}", path.display()))?;
-    let folder = tempfile::tempdir().map_err(|error| format!("a temporary folder: {error}"))?;
+    let directory = tempfile::tempdir().map_err(|error| format!("a temporary folder: {error}"))?;
     let prepare = match package {
         "archive" => {
             "tar xzf \"$package\" && cd raftsman-*/\n\
@@ -46,27 +46,27 @@ pub(super) fn run(package: &str, path: &Path) -> Result<String, String> {
              server='raftsman server'; health='raftsman health'\n\
              producer='raftsman kafka-console-producer'; consumer='raftsman kafka-console-consumer'"
         }
-        _ => return image(&path, folder.path()),
+        _ => return image(&path, directory.path()),
     };
     let began = std::time::Instant::now();
-    check(package, &as_ordinary_user(&path, folder.path(), &format!("set -e\n{prepare}\n{ROUND_TRIP}"))?)?;
+    check(package, &as_ordinary_user(&path, directory.path(), &format!("set -e\n{prepare}\n{ROUND_TRIP}"))?)?;
     Ok(format!("installed, started, and a record written and read: {:.1} s", began.elapsed().as_secs_f64()))
 }
 
 /// Runs a script as the current user, or as `nobody` if the current user is root.
-fn as_ordinary_user(package: &Path, folder: &Path, script: &str) -> Result<Output, String> {
+fn as_ordinary_user(package: &Path, directory: &Path, script: &str) -> Result<Output, String> {
     const NOBODY: u32 = 65_534;
     let failed = |error: std::io::Error| error.to_string();
-    let copy = folder.join(package.file_name().unwrap_or_default());
+    let copy = directory.join(package.file_name().unwrap_or_default());
     std::fs::copy(package, &copy).map_err(failed)?;
     let mut shell = Command::new("sh");
     if rustix::process::geteuid().is_root() {
-        std::os::unix::fs::chown(folder, Some(NOBODY), Some(NOBODY)).map_err(failed)?;
+        std::os::unix::fs::chown(directory, Some(NOBODY), Some(NOBODY)).map_err(failed)?;
         let id = NOBODY.to_string();
         shell = Command::new("setpriv");
         shell.args(["--reuid", &id, "--regid", &id, "--clear-groups", "sh"]);
     }
-    shell.args(["-c", script]).current_dir(folder).env("HOME", folder).env("package", copy);
+    shell.args(["-c", script]).current_dir(directory).env("HOME", directory).env("package", copy);
     // The user's own settings must not affect the node.
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("KAFKA_")) {
         shell.env_remove(name);
@@ -76,7 +76,7 @@ fn as_ordinary_user(package: &Path, folder: &Path, script: &str) -> Result<Outpu
 
 /// Starts a container as Testcontainers does: the command waits for a script, which sets the
 /// address and calls the image's own start script.
-fn image(path: &Path, folder: &Path) -> Result<String, String> {
+fn image(path: &Path, directory: &Path) -> Result<String, String> {
     let has_daemon = Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
     if !has_daemon {
         return Err("the image cannot be tried, because no docker daemon answers; --no-trial only makes it".to_owned());
@@ -104,7 +104,7 @@ docker exec $id sh -c 'echo hello | kafka-console-producer --bootstrap-server lo
 docker exec $id kafka-console-consumer --bootstrap-server localhost:9093 --topic orders --from-beginning --max-messages 1 | grep -x hello
 "#;
     let began = std::time::Instant::now();
-    let output = Command::new("sh").args(["-c", script]).current_dir(folder).env("package", path).output();
+    let output = Command::new("sh").args(["-c", script]).current_dir(directory).env("package", path).output();
     check("image", &output.map_err(|error| error.to_string())?)?;
     Ok(format!("started as Testcontainers does, and a record written and read: {:.1} s", began.elapsed().as_secs_f64()))
 }

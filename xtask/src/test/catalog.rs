@@ -30,7 +30,7 @@ pub struct Test {
     pub reason: String,
     pub program: PathBuf,
     pub arguments: Vec<String>,
-    pub folder: PathBuf,
+    pub directory: PathBuf,
 }
 
 /// # Errors
@@ -52,8 +52,8 @@ pub fn list(programs: &[TestProgram]) -> Result<Vec<Test>, String> {
                 )
             })?;
             let arguments = ["--include-ignored", "--nocapture", "--exact", &path].map(str::to_owned).to_vec();
-            let (reason, folder) = (reason.cloned().unwrap_or_default(), program.folder.clone());
-            tests.push(Test { name, tier, reason, program: program.path.clone(), arguments, folder });
+            let (reason, directory) = (reason.cloned().unwrap_or_default(), program.directory.clone());
+            tests.push(Test { name, tier, reason, program: program.path.clone(), arguments, directory });
         }
     }
     Ok(tests)
@@ -67,7 +67,7 @@ pub fn kafkas_own_tests(list: &str, tier: Tier) -> Result<Test, String> {
         reason: "needs Java and network namespaces".to_owned(),
         program: std::env::current_exe().map_err(|error| format!("this program has no path: {error}"))?,
         arguments: vec!["conformance".to_owned(), format!("--{list}")],
-        folder: root(),
+        directory: root(),
     })
 }
 

@@ -38,7 +38,7 @@ pub struct Run {
 }
 
 pub struct Pool {
-    folder: PathBuf,
+    directory: PathBuf,
     environment: Vec<(&'static str, PathBuf)>,
     /// How long each test took when it last ran, in milliseconds.
     durations: BTreeMap<String, u64>,
@@ -56,17 +56,17 @@ struct Running {
 
 impl Pool {
     pub fn new(programs: &[TestProgram]) -> Result<Pool, String> {
-        let folder = target().join("tests");
+        let directory = target().join("tests");
         let mut environment = vec![("RAFTSMAN_BINARY", binary(programs)), ("CARGO_TARGET_DIR", target())];
         let controller = programs.iter().find(|program| program.package == "controller" && program.is_unit);
         environment.extend(controller.map(|program| ("RAFTSMAN_CONTROLLER_TESTS", program.path.clone())));
         let durations =
-            fs::read(folder.join("durations.json")).ok().and_then(|json| serde_json::from_slice(&json).ok());
+            fs::read(directory.join("durations.json")).ok().and_then(|json| serde_json::from_slice(&json).ok());
         let is_interrupted = Arc::new(AtomicBool::new(false));
         for signal in [SIGINT, SIGTERM, SIGHUP, SIGQUIT] {
             signal_hook::flag::register(signal, is_interrupted.clone()).map_err(|error| error.to_string())?;
         }
-        Ok(Pool { folder, environment, durations: durations.unwrap_or_default(), is_interrupted })
+        Ok(Pool { directory, environment, durations: durations.unwrap_or_default(), is_interrupted })
     }
 
     /// Runs the tests, and reports each as it ends.
@@ -99,16 +99,16 @@ impl Pool {
             }
         }
         let durations = serde_json::to_vec_pretty(&self.durations).map_err(|error| error.to_string())?;
-        fs::write(self.folder.join("durations.json"), durations).map_err(|error| error.to_string())
+        fs::write(self.directory.join("durations.json"), durations).map_err(|error| error.to_string())
     }
 
     fn start(&self, test: Test) -> io::Result<Running> {
-        let log = self.folder.join(format!("{}.log", test.name.replace("::", ".")));
-        fs::create_dir_all(log.parent().unwrap_or(&self.folder))?;
+        let log = self.directory.join(format!("{}.log", test.name.replace("::", ".")));
+        fs::create_dir_all(log.parent().unwrap_or(&self.directory))?;
         let output = File::create(&log)?;
         let temporary = tempfile::Builder::new().prefix("raftsman-").tempdir()?;
         let mut command = Command::new(&test.program);
-        command.args(&test.arguments).current_dir(&test.folder).process_group(0);
+        command.args(&test.arguments).current_dir(&test.directory).process_group(0);
         command.envs(self.environment.iter().cloned()).env("TMPDIR", temporary.path());
         if test.tier == Tier::OnlyRust {
             command.env("RAFTSMAN_TEST_NEEDS_ONLY_RUST", "1");

@@ -45,7 +45,7 @@ const ONLY_IN: &[(&str, &str)] =
 pub fn check(files: &[SourceFile]) -> Vec<String> {
     let mut findings = Vec::new();
     for file in files.iter().filter(|f| f.path.starts_with("crates/")) {
-        let pure = PURE.iter().any(|folder| file.path.starts_with(folder));
+        let pure = PURE.iter().any(|directory| file.path.starts_with(directory));
         for (number, line) in file.shipped_lines() {
             let code = line.split("//").next().unwrap_or_default();
             if pure {
@@ -56,9 +56,9 @@ pub fn check(files: &[SourceFile]) -> Vec<String> {
                     ));
                 }
             }
-            for (name, folder) in ONLY_IN {
-                if code.contains(name) && !file.path.starts_with(folder) {
-                    findings.push(format!("{}:{number}: {name} is allowed only in {folder}", file.path));
+            for (name, directory) in ONLY_IN {
+                if code.contains(name) && !file.path.starts_with(directory) {
+                    findings.push(format!("{}:{number}: {name} is allowed only in {directory}", file.path));
                 }
             }
         }
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn openraft_is_found_outside_of_its_folder() {
+    fn openraft_is_found_outside_of_its_directory() {
         let text = "use openraft::Raft;\n";
         assert_eq!(check(&[SourceFile::new("crates/controller/src/service/a.rs".into(), text)]).len(), 1);
         assert!(check(&[SourceFile::new("crates/controller/src/raft/a.rs".into(), text)]).is_empty());

@@ -43,7 +43,7 @@ fn includes_from_outside(path: &str, code: &str) -> bool {
             _ => parts.push(part),
         }
     }
-    !matches!(parts[..], ["crates", _, folder, ..] if folder != "tests")
+    !matches!(parts[..], ["crates", _, directory, ..] if directory != "tests")
 }
 
 #[cfg(test)]

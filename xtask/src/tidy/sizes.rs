@@ -1,20 +1,20 @@
 use super::source::SourceFile;
 
 /// Generated files may be longer.
-const FILE_LINES_MAX: usize = 500;
-const FUNCTION_LINES_MAX: usize = 70;
+const MAX_FILE_LINES: usize = 500;
+const MAX_FUNCTION_LINES: usize = 70;
 
 /// Finds files and functions that are too long.
 pub fn check(files: &[SourceFile]) -> Vec<String> {
     let mut findings = Vec::new();
     for file in files.iter().filter(|f| !f.is_generated()) {
-        if file.lines.len() > FILE_LINES_MAX {
-            findings.push(format!("{}: {} lines, the most is {FILE_LINES_MAX}", file.path, file.lines.len()));
+        if file.lines.len() > MAX_FILE_LINES {
+            findings.push(format!("{}: {} lines, the most is {MAX_FILE_LINES}", file.path, file.lines.len()));
         }
         for (line, name, length) in functions(&file.lines) {
-            if length > FUNCTION_LINES_MAX {
+            if length > MAX_FUNCTION_LINES {
                 findings.push(format!(
-                    "{}:{line}: function {name} has {length} lines, the most is {FUNCTION_LINES_MAX}",
+                    "{}:{line}: function {name} has {length} lines, the most is {MAX_FUNCTION_LINES}",
                     file.path
                 ));
             }

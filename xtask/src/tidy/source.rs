@@ -52,14 +52,14 @@ impl SourceFile {
     /// The modules that this file declares with `#[cfg(test)]`, as paths without the extension.
     fn test_modules(&self) -> Vec<String> {
         let stem = self.path.trim_end_matches(".rs");
-        let folder = match stem.rsplit_once('/') {
-            Some((folder, "mod" | "lib" | "main")) => folder,
+        let directory = match stem.rsplit_once('/') {
+            Some((directory, "mod" | "lib" | "main")) => directory,
             _ => stem,
         };
         let declared = self.lines.windows(2).filter(|pair| pair[0].trim() == "#[cfg(test)]");
         declared
             .filter_map(|pair| pair[1].trim().strip_suffix(';')?.rsplit_once("mod ").map(|(_, name)| name))
-            .map(|name| format!("{folder}/{name}"))
+            .map(|name| format!("{directory}/{name}"))
             .collect()
     }
 
@@ -69,9 +69,10 @@ impl SourceFile {
 
     /// Whether the whole file is a test or a benchmark.
     pub fn is_test(&self) -> bool {
-        let in_folder = |folder: &str| self.path.starts_with(folder) || self.path.contains(&format!("/{folder}"));
+        let in_directory =
+            |directory: &str| self.path.starts_with(directory) || self.path.contains(&format!("/{directory}"));
         self.declared_for_tests
-            || in_folder("tests/")
+            || in_directory("tests/")
             || self.path.starts_with("crates/bench/")
             || self.path.ends_with("/tests.rs")
             || self.path.starts_with("crates/testkit/")
@@ -84,11 +85,11 @@ impl SourceFile {
     }
 }
 
-fn collect(folder: &Path, into: &mut Vec<PathBuf>) -> io::Result<()> {
-    if !folder.is_dir() {
+fn collect(directory: &Path, into: &mut Vec<PathBuf>) -> io::Result<()> {
+    if !directory.is_dir() {
         return Ok(());
     }
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();
         let hidden_or_built = path.file_name().is_some_and(|n| n == "target" || n.to_string_lossy().starts_with('.'));
         if hidden_or_built {

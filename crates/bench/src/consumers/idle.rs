@@ -73,14 +73,14 @@ async fn fetch(metadata: Arc<Metadata>, topic: Str, partition: i32) -> Result<()
     let mut request = first.clone();
     FETCHING.fetch_add(1, Ordering::Relaxed);
     loop {
-        let answer = connection.request(&request, FETCH_VERSION).await?;
-        let mut partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+        let response = connection.request(&request, FETCH_VERSION).await?;
+        let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
         if let Some(failed) = partitions.find(|partition| partition.error_code != 0) {
             let code = ErrorCode::from_code(failed.error_code);
             return Err(ClientError::Server { code, message: format!("a fetch: {code:?}") });
         }
         FETCHES.fetch_add(1, Ordering::Relaxed);
-        request = match answer.session_id {
+        request = match response.session_id {
             0 => first.clone(),
             session_id => {
                 FetchRequest { session_id, session_epoch: request.session_epoch + 1, topics: Vec::new(), ..request }

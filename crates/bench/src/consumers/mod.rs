@@ -59,15 +59,15 @@ impl Member {
     /// Sends a heartbeat and takes the partitions of the answer. Returns the time until the next
     /// one.
     async fn beat(&mut self) -> Result<Duration, ClientError> {
-        let answer = loop {
-            let answer = self.connection.request(&self.next, 1).await?;
-            match ErrorCode::from_code(answer.error_code) {
-                ErrorCode::None => break answer,
+        let response = loop {
+            let response = self.connection.request(&self.next, 1).await?;
+            match ErrorCode::from_code(response.error_code) {
+                ErrorCode::None => break response,
                 ErrorCode::CoordinatorLoadInProgress
                 | ErrorCode::CoordinatorNotAvailable
                 | ErrorCode::NotCoordinator => sleep(RETRIES_AFTER).await,
                 code => {
-                    let message = format!("a heartbeat: {code:?} {}", answer.error_message.unwrap_or_default());
+                    let message = format!("a heartbeat: {code:?} {}", response.error_message.unwrap_or_default());
                     return Err(ClientError::Server { code, message });
                 }
             }
@@ -75,15 +75,15 @@ impl Member {
         let indexes = |topics: &[TopicPartitions]| -> BTreeSet<i32> {
             topics.iter().flat_map(|topic| &topic.partitions).copied().collect()
         };
-        let given = answer.assignment.map(|assignment| assignment.topic_partitions);
+        let given = response.assignment.map(|assignment| assignment.topic_partitions);
         self.next.topic_partitions = given.filter(|given| indexes(given) != self.owned);
-        self.next.member_epoch = answer.member_epoch;
+        self.next.member_epoch = response.member_epoch;
         self.next.rebalance_timeout_ms = -1;
         self.next.subscribed_topic_names = None;
         if let Some(given) = &self.next.topic_partitions {
             self.owned = indexes(given);
             return Ok(Duration::ZERO);
         }
-        Ok(Duration::from_millis(u64::try_from(answer.heartbeat_interval_ms).unwrap_or_default()))
+        Ok(Duration::from_millis(u64::try_from(response.heartbeat_interval_ms).unwrap_or_default()))
     }
 }

@@ -28,7 +28,7 @@ use super::requests::{BROKER, FETCH, GROUP, PRODUCE, TIMEOUT_MS, TOPIC, batch, f
 use super::trial::Needs::{Same, Tenfold};
 use super::trial::Trial;
 use crate::report::Result;
-use crate::scratch::in_scratch_folder;
+use crate::scratch::in_scratch_directory;
 
 /// The topic that operations touch. Its one partition is led by the first node.
 const SMALL: &str = "small";
@@ -115,9 +115,9 @@ pub fn replicated(size: usize) -> Result<Trial> {
 /// The number of replicas is the same at both sizes.
 pub fn directories(size: usize) -> Result<Trial> {
     let name = format!("raftsman-growth-{}", std::process::id());
-    in_scratch_folder(&std::env::temp_dir(), &name, |folder| {
+    in_scratch_directory(&std::env::temp_dir(), &name, |directory| {
         let paths: Vec<String> =
-            (0..size).map(|number| folder.join(number.to_string()).display().to_string()).collect();
+            (0..size).map(|number| directory.join(number.to_string()).display().to_string()).collect();
         let trial = Trial::start(1, &[("log.dirs", &paths.join(","))])?;
         trial.create(new_topic(SMALL, 1))?;
         trial.create(new_topic(LARGE, 200))?;

@@ -187,7 +187,7 @@ impl ClassicGroup {
         let mut group = ClassicGroup { id: id.into(), connections, members: Vec::new(), generation: 0 };
         // The first rebalance waits for all members that were given an id.
         let ids = trial.ask_all(group.connections.iter().map(|_| group.join(Str::default())), JOIN_GROUP)?;
-        group.members = ids.into_iter().map(|answer| answer.member_id).collect();
+        group.members = ids.into_iter().map(|response| response.member_id).collect();
         group.rebalance(trial)?;
         Ok(group)
     }

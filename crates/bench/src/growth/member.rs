@@ -93,9 +93,9 @@ impl Member {
                     topic_partitions: self.partitions.take().or(joins.then(Vec::new)),
                     ..Default::default()
                 };
-                let answer = trial.ask(&request, 1)?;
+                let response = trial.ask(&request, 1)?;
                 (self.epoch, self.partitions) =
-                    (answer.member_epoch, answer.assignment.map(|given| given.topic_partitions));
+                    (response.member_epoch, response.assignment.map(|given| given.topic_partitions));
             }
             Kind::Streams => {
                 let reads =
@@ -113,8 +113,8 @@ impl Member {
                     active_tasks,
                     ..Default::default()
                 };
-                let answer = trial.ask(&request, 0)?;
-                (self.epoch, self.tasks) = (answer.member_epoch, answer.active_tasks);
+                let response = trial.ask(&request, 0)?;
+                (self.epoch, self.tasks) = (response.member_epoch, response.active_tasks);
             }
             Kind::Share => {
                 let request = ShareGroupHeartbeatRequest {

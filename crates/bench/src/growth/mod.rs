@@ -18,7 +18,7 @@ use crate::processes::allow_many_files;
 use crate::report::{Result, figure};
 
 /// The largest n: a share group has at most 1,000 members.
-pub const SIZE_MAX: usize = 1000;
+pub const MAX_SIZE: usize = 1000;
 /// A ratio counts as too high if it is more than this many times what the work needs. Larger trees
 /// and colder caches account for less.
 const TOLERANCE: f64 = 2.0;

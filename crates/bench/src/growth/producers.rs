@@ -28,7 +28,7 @@ pub fn idempotent(size: usize) -> Result<Trial> {
     let ids =
         trial.ask_all((1..size).map(|_| InitProducerIdRequest { transactional_id: None, ..Default::default() }), 4)?;
     let first_record = |id| Producer { transactional_id: None, id, epoch: 0, sequence: 0 }.record();
-    trial.ask_all(ids.into_iter().map(|answer| first_record(answer.producer_id)), PRODUCE)?;
+    trial.ask_all(ids.into_iter().map(|response| first_record(response.producer_id)), PRODUCE)?;
     let mut producer = start()?;
     trial.repeat("Produce of a known producer", Same, |_| trial.ask(&producer.record(), PRODUCE))?;
     let topics = vec![DescribeProducersTopic { name: TOPIC.into(), partition_indexes: vec![0] }];
@@ -80,9 +80,9 @@ struct Producer {
 impl Producer {
     fn start(trial: &Trial, transactional_id: Option<Str>) -> Result<Producer> {
         let request = InitProducerIdRequest { transactional_id, transaction_timeout_ms: 900_000, ..Default::default() };
-        let answer = trial.ask(&request, 4)?;
+        let response = trial.ask(&request, 4)?;
         let transactional_id = request.transactional_id;
-        Ok(Producer { transactional_id, id: answer.producer_id, epoch: answer.producer_epoch, sequence: 0 })
+        Ok(Producer { transactional_id, id: response.producer_id, epoch: response.producer_epoch, sequence: 0 })
     }
 
     fn record(&mut self) -> ProduceRequest {

@@ -99,8 +99,8 @@ impl ShareSession {
 
     /// Accepts the records of the last fetch, and gets up to ten others.
     fn fetch(&mut self, trial: &Trial) -> Result {
-        let answer = trial.ask(&ShareFetchRequest { max_wait_ms: 10_000, ..self.next() }, VERSION)?;
-        for partition in answer.responses.into_iter().flat_map(|topic| topic.partitions) {
+        let response = trial.ask(&ShareFetchRequest { max_wait_ms: 10_000, ..self.next() }, VERSION)?;
+        for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             for held in partition.acquired_records {
                 let (first_offset, last_offset) = (held.first_offset, held.last_offset);
                 let acknowledgement_batches =

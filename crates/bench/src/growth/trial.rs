@@ -20,9 +20,9 @@ const ROUNDS: usize = 3;
 const ROUND: Duration = Duration::from_millis(50);
 /// The nodes count as quiet after a window in which they used less than a fifth of a core.
 const WINDOW: Duration = Duration::from_millis(25);
-const WINDOWS_MAX: usize = 400;
+const MAX_WINDOWS: usize = 400;
 /// How long a request may take, with its repetitions.
-const PATIENCE: Duration = Duration::from_secs(300);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 /// Requests that are in flight while a cluster is filled.
 const IN_FLIGHT: usize = 64;
 
@@ -102,15 +102,15 @@ impl Trial {
     where
         R: Request<Response: Send> + Send + Sync + 'static,
     {
-        let (mut requests, mut answers) = (requests.into_iter().peekable(), Vec::new());
+        let (mut requests, mut responses) = (requests.into_iter().peekable(), Vec::new());
         while requests.peek().is_some() {
             let some = requests.by_ref().take(IN_FLIGHT);
             let sent: Vec<Pending<R>> = some.map(|request| self.send(&self.connection, request, version)).collect();
             for pending in sent {
-                answers.push(self.receive(pending)?);
+                responses.push(self.receive(pending)?);
             }
         }
-        Ok(answers)
+        Ok(responses)
     }
 
     /// Queues a request. It leaves when the trial next waits for anything.
@@ -186,7 +186,7 @@ impl Trial {
     /// Returns the nodes' times when their work had ended, or after ten seconds.
     fn wait_until_quiet(&self) -> Result<ThreadTimes> {
         let mut times = ThreadTimes::of_nodes(&self.cluster.borrow())?;
-        for _ in 0..WINDOWS_MAX {
+        for _ in 0..MAX_WINDOWS {
             self.sleep(WINDOW);
             let before = std::mem::replace(&mut times, ThreadTimes::of_nodes(&self.cluster.borrow())?);
             if times.since(&before) < WINDOW / 5 {
@@ -198,7 +198,8 @@ impl Trial {
 }
 
 fn connect(runtime: &Runtime, address: SocketAddr) -> Result<Arc<Connection>> {
-    let options = ClientOptions { connect_timeout: PATIENCE, request_timeout: PATIENCE, ..ClientOptions::default() };
+    let options =
+        ClientOptions { connect_timeout: WAIT_TIMEOUT, request_timeout: WAIT_TIMEOUT, ..ClientOptions::default() };
     Ok(Arc::new(runtime.block_on(Connection::open(&address.ip().to_string(), address.port(), &options))?))
 }
 
@@ -206,19 +207,19 @@ fn connect(runtime: &Runtime, address: SocketAddr) -> Result<Arc<Connection>> {
 async fn ask<R: Request>(connection: &Connection, request: &R, version: i16) -> Result<R::Response, ClientError> {
     let began = Instant::now();
     loop {
-        let answer = connection.request(request, version).await?;
+        let response = connection.request(request, version).await?;
         let mut error = None;
-        answer.visit_errors(&mut |code| error = error.or((code != 0).then(|| ErrorCode::from_code(code))));
+        response.visit_errors(&mut |code| error = error.or((code != 0).then(|| ErrorCode::from_code(code))));
         match error {
             // The answer of a classic group's first join has the member's id.
-            None | Some(ErrorCode::MemberIdRequired) => return Ok(answer),
+            None | Some(ErrorCode::MemberIdRequired) => return Ok(response),
             Some(
                 ErrorCode::NotCoordinator
                 | ErrorCode::CoordinatorNotAvailable
                 | ErrorCode::CoordinatorLoadInProgress
                 | ErrorCode::ConcurrentTransactions
                 | ErrorCode::NotLeaderOrFollower,
-            ) if began.elapsed() < PATIENCE => tokio::time::sleep(Duration::from_millis(2)).await,
+            ) if began.elapsed() < WAIT_TIMEOUT => tokio::time::sleep(Duration::from_millis(2)).await,
             Some(code) => return Err(ClientError::Server { code, message: format!("{}: {code:?}", R::NAME) }),
         }
     }

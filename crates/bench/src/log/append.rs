@@ -17,7 +17,7 @@ const UNFLUSHED_BYTES: u64 = 4 << 20;
 /// Memory of all logs for the tail caches, and for deferred appends.
 const MEMORY_BYTES: usize = 64 << 20;
 /// Like a log directory, syncs up to this many files one by one.
-const SINGLE_SYNCS_MAX: usize = 8;
+const MAX_SINGLE_SYNCS: usize = 8;
 
 pub fn run(directory: &Path, limits: &Limits) -> Result {
     println!("append, up to {} MiB not flushed yet", UNFLUSHED_BYTES >> 20);
@@ -70,7 +70,7 @@ fn bare(path: &Path, batch_bytes: usize, total: u64, partitions: usize) -> Resul
             written += (pieces.len() * batch.len()) as u64;
             at += 1;
         }
-        if dirty > SINGLE_SYNCS_MAX {
+        if dirty > MAX_SINGLE_SYNCS {
             volume.sync()?;
         } else {
             files.iter().try_for_each(|(file, _)| file.sync_data())?;
@@ -87,7 +87,7 @@ struct FlushedLogs {
     logs: Vec<Mutex<Log>>,
     queue: Mutex<FlushQueue>,
     has_work: Condvar,
-    has_room: Condvar,
+    has_space: Condvar,
 }
 
 #[derive(Default)]
@@ -144,7 +144,7 @@ impl FlushedLogs {
             logs: logs?,
             queue: Mutex::new(queue),
             has_work: Condvar::new(),
-            has_room: Condvar::new(),
+            has_space: Condvar::new(),
         })
     }
 
@@ -164,7 +164,7 @@ impl FlushedLogs {
         queue.unflushed_bytes += batch.len() as u64;
         self.has_work.notify_one();
         let full = |queue: &mut FlushQueue| queue.unflushed_bytes > UNFLUSHED_BYTES && queue.failure.is_none();
-        let queue = self.has_room.wait_while(queue, full).unwrap_or_else(PoisonError::into_inner);
+        let queue = self.has_space.wait_while(queue, full).unwrap_or_else(PoisonError::into_inner);
         queue.failure.as_deref().map_or(Ok(()), |failure| Err(failure.to_owned().into()))
     }
 
@@ -189,7 +189,7 @@ impl FlushedLogs {
             let mut queue = lock(&self.queue);
             queue.unflushed_bytes -= unflushed_bytes;
             queue.failure = outcome.clone().err();
-            self.has_room.notify_one();
+            self.has_space.notify_one();
             drop(queue);
             outcome?;
         }

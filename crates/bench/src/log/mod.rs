@@ -21,7 +21,7 @@ use raftsman_types::{LeaderEpoch, TopicId, Uuid, WallTime};
 
 use crate::meter::{Cost, Meter};
 use crate::report::{Result, figure};
-use crate::scratch::in_scratch_folder;
+use crate::scratch::in_scratch_directory;
 use limits::Limits;
 
 const NOW: WallTime = WallTime(1_700_000_000_000);
@@ -31,7 +31,7 @@ pub const PARTS: [&str; 4] = ["append", "read", "recovery", "compaction"];
 
 pub fn run(gigabytes: u64, parent: &Path, parts: &[String]) -> Result {
     let [appends, reads, recovers, compacts] = PARTS.map(|part| parts.iter().any(|named| named == part));
-    in_scratch_folder(parent, "bench-log", |directory| {
+    in_scratch_directory(parent, "bench-log", |directory| {
         let limits = Limits::measure(directory)?;
         if appends {
             append::run(directory, &limits)?;

@@ -24,7 +24,7 @@ use crate::report::{Result, figure, median, spread};
 const ROUNDS: usize = 5;
 /// The user writes a record every millisecond, this many times.
 const REQUESTS: usize = 1_500;
-const LOGINS: usize = 5;
+const AUTHENTICATIONS: usize = 5;
 /// A flood runs this long before the measurement begins.
 const HEAD_START: Duration = Duration::from_millis(500);
 
@@ -45,7 +45,7 @@ const FLOODS: [(Flood, &str, usize); 3] = [
 #[derive(Clone, Copy)]
 struct Latency {
     p99_micros: f64,
-    login_millis: f64,
+    authentication_millis: f64,
 }
 
 pub fn run() -> Result {
@@ -78,7 +78,7 @@ pub fn run() -> Result {
             );
             figure(
                 &format!("a new login {state}"),
-                spread(rounds.iter().map(|it| it.login_millis).collect(), "ms"),
+                spread(rounds.iter().map(|it| it.authentication_millis).collect(), "ms"),
                 "",
             );
         }
@@ -89,16 +89,16 @@ pub fn run() -> Result {
 }
 
 async fn measure(address: SocketAddr, user: &Identity) -> Result<Latency> {
-    let mut logins = Vec::new();
-    let mut log_in = async || -> Result<Connection> {
+    let mut authentications = Vec::new();
+    let mut authenticate = async || -> Result<Connection> {
         let began = Instant::now();
         let connection = connect(address, user).await?;
-        logins.push(began.elapsed().as_secs_f64() * 1e3);
+        authentications.push(began.elapsed().as_secs_f64() * 1e3);
         Ok(connection)
     };
-    let mut connection = log_in().await?;
-    for _ in 1..LOGINS {
-        connection = log_in().await?;
+    let mut connection = authenticate().await?;
+    for _ in 1..AUTHENTICATIONS {
+        connection = authenticate().await?;
     }
     let (request, mut micros) = (produce(TOPIC, 1, batch(1)), Vec::new());
     for _ in 0..REQUESTS {
@@ -109,7 +109,7 @@ async fn measure(address: SocketAddr, user: &Identity) -> Result<Latency> {
         micros.push(began.elapsed().as_secs_f64() * 1e6);
     }
     micros.sort_by(f64::total_cmp);
-    Ok(Latency { p99_micros: micros[REQUESTS * 99 / 100], login_millis: median(logins) })
+    Ok(Latency { p99_micros: micros[REQUESTS * 99 / 100], authentication_millis: median(authentications) })
 }
 
 /// With the lowest niceness alone, a thread would keep its processor for milliseconds.

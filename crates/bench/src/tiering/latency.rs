@@ -9,7 +9,7 @@ use raftsman_testkit::ProcessCluster;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Options, PARTITIONS, SEGMENT_BYTES_MIN, client, offsets, topic, wait_until_tiered};
+use super::{MIN_SEGMENT_BYTES, Options, PARTITIONS, client, offsets, topic, wait_until_tiered};
 use crate::connection::block_on;
 use crate::report::{Result, figure, spread};
 
@@ -19,7 +19,7 @@ const ROUNDS: usize = 5;
 
 pub fn run(cluster: &ProcessCluster, options: &Options) -> Result {
     // Each partition rolls twice in a turn, and some more.
-    let segment_bytes = (options.rate * options.seconds * 400_000 / PARTITIONS as u64).max(SEGMENT_BYTES_MIN);
+    let segment_bytes = (options.rate * options.seconds * 400_000 / PARTITIONS as u64).max(MIN_SEGMENT_BYTES);
     for name in TOPICS {
         let topic = topic(name, segment_bytes, name == TOPICS[1]);
         cluster.tools().create(&NewTopic { partitions: Some(PARTITIONS), ..topic });

@@ -23,8 +23,8 @@ const TOPIC: &str = "history";
 const PARTITIONS: i32 = 4;
 const RECORD_BYTES: u64 = 1_000;
 const BATCH_RECORDS: u64 = 500;
-const SEGMENT_BYTES_MIN: u64 = 1 << 20;
-const SEGMENT_BYTES_MAX: u64 = 128 << 20;
+const MIN_SEGMENT_BYTES: u64 = 1 << 20;
+const MAX_SEGMENT_BYTES: u64 = 128 << 20;
 /// How much of each partition is read. It is several times the cache.
 const READ_BYTES: u64 = 750_000_000;
 const COPIED_WITHIN: Duration = Duration::from_secs(900);
@@ -60,13 +60,13 @@ pub fn run(options: &Options) -> Result {
         latency::run(&cluster, options)?;
     }
     // The smallest size leaves each partition some segments in the bucket.
-    let mut bytes = ((options.gigabytes * 1e9) as u64).max(50 * SEGMENT_BYTES_MIN * PARTITIONS as u64);
+    let mut bytes = ((options.gigabytes * 1e9) as u64).max(50 * MIN_SEGMENT_BYTES * PARTITIONS as u64);
     match (is_chosen("memory") || is_chosen("replace"), is_chosen("read")) {
         (true, _) => {}
-        (false, true) => bytes = bytes.min((READ_BYTES + 2 * SEGMENT_BYTES_MAX) * PARTITIONS as u64),
+        (false, true) => bytes = bytes.min((READ_BYTES + 2 * MAX_SEGMENT_BYTES) * PARTITIONS as u64),
         (false, false) => return Ok(()),
     }
-    create_history(&cluster, (bytes / 40 / PARTITIONS as u64).clamp(SEGMENT_BYTES_MIN, SEGMENT_BYTES_MAX));
+    create_history(&cluster, (bytes / 40 / PARTITIONS as u64).clamp(MIN_SEGMENT_BYTES, MAX_SEGMENT_BYTES));
     for (added, size) in [(bytes / 10, bytes / 10), (bytes - bytes / 10, bytes)] {
         fill(&cluster, added)?;
         if is_chosen("memory") {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use raftsman_bucket::{BucketConfig, ObjectBucket};
 use raftsman_client::{Consumer, ConsumerOptions, OffsetAt, OffsetReset, StartAt};
-use raftsman_testkit::{Minio, PATIENCE, ProcessCluster};
+use raftsman_testkit::{Minio, ProcessCluster, WAIT_TIMEOUT};
 use raftsman_tiering::Bucket;
 
 use super::{READ_BYTES, RECORD_BYTES, TOPIC, at, client, delay, offsets};
@@ -28,7 +28,7 @@ pub fn run(cluster: &mut ProcessCluster, minio: &Minio) -> Result {
     let partitions = first_objects(cluster)?;
     for (added, endpoint) in [(DELAY, delay::start(minio.address(), DELAY)?), (Duration::ZERO, minio.address())] {
         // This also empties the leader's cache.
-        cluster.node(1).stop(PATIENCE);
+        cluster.node(1).stop(WAIT_TIMEOUT);
         cluster.node(1).set("remote.storage.endpoint", &format!("http://{endpoint}"));
         cluster.start_nodes();
         cluster.tools().wait_until_in_sync(TOPIC, 1);
@@ -68,15 +68,15 @@ fn first_objects(cluster: &ProcessCluster) -> Result<Vec<Objects>> {
     let bucket = ObjectBucket::open(&config, &|_| None)?;
     let described = cluster.tools().run("kafka-topics", &["--describe", "--topic", TOPIC])?;
     let topic_id = described.split_whitespace().skip_while(|word| *word != "TopicId:").nth(1).ok_or("no topic id")?;
-    let cluster_id = block_on(async { Ok(bucket.folders().await?) })?.pop().ok_or("the bucket is empty")?;
+    let cluster_id = block_on(async { Ok(bucket.directories().await?) })?.pop().ok_or("the bucket is empty")?;
     let mut partitions = Vec::new();
     for (partition, local_start) in (0..).zip(offsets(cluster, TOPIC, OffsetAt::EarliestLocal)?) {
-        let folder = format!("{cluster_id}/{topic_id}/{partition}");
-        let mut keys = block_on(async { Ok(bucket.list(&folder).await?) })?;
+        let directory = format!("{cluster_id}/{topic_id}/{partition}");
+        let mut keys = block_on(async { Ok(bucket.list(&directory).await?) })?;
         keys.retain(|key| key.ends_with(".log"));
         keys.sort();
         // A name begins with the object's first offset.
-        let start_of = |key: &String| key[folder.len() + 1..].split('-').next()?.parse::<i64>().ok();
+        let start_of = |key: &String| key[directory.len() + 1..].split('-').next()?.parse::<i64>().ok();
         let wanted = local_start.min((READ_BYTES / RECORD_BYTES) as i64);
         let later = keys.split_off(keys.partition_point(|key| start_of(key) < Some(wanted)));
         partitions.push(Objects { keys, end: later.first().and_then(start_of).unwrap_or(local_start) });
@@ -104,7 +104,7 @@ fn consume(cluster: &ProcessCluster, partition: i32, offsets: Range<i64>) -> Res
         let (mut consumer, mut next, began) = (Consumer::new(client, options), offsets.start, Instant::now());
         consumer.assign(vec![(at(TOPIC, partition), StartAt::Offset(next))]).await?;
         while next < offsets.end {
-            let records = consumer.poll(PATIENCE).await?;
+            let records = consumer.poll(WAIT_TIMEOUT).await?;
             if records.first().is_none_or(|first| first.offset != next) {
                 return Err(format!("offset {next} of partition {partition} did not come").into());
             }

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use raftsman_testkit::Need;
 
-use super::figures::{ACK_MAX, ACK_P50, ACK_P99, P99_FACTOR, STOLEN};
+use super::figures::{ACK_P50, ACK_P99, MAX_ACK, P99_FACTOR, STOLEN};
 use super::fixed_rate::{Load, NODES, Period, TOPIC, create_everyday_topic};
 use super::turn::Turn;
 use crate::load::BulkLoad;
@@ -57,7 +57,7 @@ pub fn run(turn: &mut Turn) -> Result {
 
 fn latencies(period: &Period) -> [(&'static str, f64); 4] {
     let &Period { ack_p50_ms, ack_p99_ms, ack_max_ms, stolen_percent, .. } = period;
-    [(ACK_P50, ack_p50_ms), (ACK_P99, ack_p99_ms), (ACK_MAX, ack_max_ms), (STOLEN, stolen_percent)]
+    [(ACK_P50, ack_p50_ms), (ACK_P99, ack_p99_ms), (MAX_ACK, ack_max_ms), (STOLEN, stolen_percent)]
 }
 
 /// Writes the backlog, and removes its segments from the page cache.

@@ -8,7 +8,7 @@ use crate::report::{Result, median};
 
 pub const ACK_P50: &str = "ack p50 (ms)";
 pub const ACK_P99: &str = "ack p99 (ms)";
-pub const ACK_MAX: &str = "longest ack (ms)";
+pub const MAX_ACK: &str = "longest ack (ms)";
 pub const P99_FACTOR: &str = "ack p99 ÷ undisturbed";
 pub const ARRIVAL_P99: &str = "to the consumer, p99 (ms)";
 pub const RATE: &str = "records a second";

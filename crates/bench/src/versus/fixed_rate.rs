@@ -141,12 +141,12 @@ impl Load {
         let mut clients = self.start()?;
         clients.write_for(turn.warm_up(is_first))?;
         wait_until_in_sync(cluster, TOPIC)?;
-        let folder = cluster.nodes[0].directory();
-        let disk_before = sync_and_count_disk_bytes(folder)?;
+        let directory = cluster.nodes[0].directory();
+        let disk_before = sync_and_count_disk_bytes(directory)?;
         let meter = Meter::of_nodes(cluster);
         let period = clients.write_for(turn.window())?;
         let cost = meter.read();
-        let disk_bytes = sync_and_count_disk_bytes(folder)?.zip(disk_before).map(|(after, before)| after - before);
+        let disk_bytes = sync_and_count_disk_bytes(directory)?.zip(disk_before).map(|(after, before)| after - before);
         let bytes = period.records * self.record_bytes as f64;
         Ok(Measured {
             rate: period.records / cost.seconds,

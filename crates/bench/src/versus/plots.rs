@@ -65,14 +65,14 @@ type Area<'a> = DrawingArea<SVGBackend<'a>, Shift>;
 type Lines = [Vec<(f64, f64)>; 3];
 
 /// Draws the plots that have figures.
-pub fn draw(figures: &Figures, folder: &Path) -> Result {
+pub fn draw(figures: &Figures, directory: &Path) -> Result {
     for plot in PLOTS {
         let mut panels = Vec::from_iter(plot.metrics.iter().map(|metric| (*metric, lines(figures, plot.part, metric))));
         panels.retain(|(_, lines)| lines.iter().any(|line| !line.is_empty()));
         if panels.is_empty() {
             continue;
         }
-        let (file, rows) = (folder.join(format!("versus-{}.svg", plot.part)), panels.len().div_ceil(2));
+        let (file, rows) = (directory.join(format!("versus-{}.svg", plot.part)), panels.len().div_ceil(2));
         let image = SVGBackend::new(&file, (WIDTH, HEADER_HEIGHT + PANEL_HEIGHT * rows as u32)).into_drawing_area();
         image.fill(&WHITE)?;
         let (header, body) = image.split_vertically(HEADER_HEIGHT);
@@ -140,8 +140,8 @@ fn font(size: u32) -> TextStyle<'static> {
 }
 
 /// From the least value to the greatest, with this factor of room on both sides.
-fn range_of(values: &[f64], room: f64) -> Range<f64> {
-    values.iter().copied().fold(f64::MAX, f64::min) / room..values.iter().copied().fold(0.0, f64::max) * room
+fn range_of(values: &[f64], space: f64) -> Range<f64> {
+    values.iter().copied().fold(f64::MAX, f64::min) / space..values.iter().copied().fold(0.0, f64::max) * space
 }
 
 /// Round numbers that enclose the values: powers of ten, and in a narrow range their doubles and

@@ -9,37 +9,37 @@ use raftsman_types::ErrorCode;
 use super::{CloseReason, Context, Node};
 
 /// A request that names one resource, so that the registry can refuse it before its handler runs.
-pub(super) trait Refusable: Request {
+pub(super) trait Rejectable: Request {
     fn resource(&self) -> Resource<'_>;
-    fn refusal(self, version: i16, error: ErrorCode) -> Result<Self::Response, CloseReason>;
+    fn rejection(self, version: i16, error: ErrorCode) -> Result<Self::Response, CloseReason>;
 }
 
-/// Implements [`Refusable`]. Takes the request, its resource with the field that names it, and
+/// Implements [`Rejectable`]. Takes the request, its resource with the field that names it, and
 /// either the response with its fields besides `error_code`, or an expression that makes it.
-macro_rules! refusable {
+macro_rules! rejectable {
     ($request:ty, $resource:ident $(($name:ident))?, $response:ident { $($field:ident: $value:expr),* }) => {
-        refusable!($request, $resource $(($name))?, |_request, _version, error| {
+        rejectable!($request, $resource $(($name))?, |_request, _version, error| {
             Ok($response { error_code: error.code(), $($field: $value,)* ..Default::default() })
         });
     };
-    ($request:ty, $resource:ident $(($name:ident))?, |$this:ident, $version:ident, $error:ident| $answer:expr) => {
-        impl $crate::api::authorize::Refusable for $request {
+    ($request:ty, $resource:ident $(($name:ident))?, |$this:ident, $version:ident, $error:ident| $response:expr) => {
+        impl $crate::api::authorize::Rejectable for $request {
             fn resource(&self) -> raftsman_metadata::Resource<'_> {
                 raftsman_metadata::Resource::$resource $((&self.$name))?
             }
 
-            fn refusal(self, $version: i16, $error: raftsman_types::ErrorCode) -> Result<Self::Response, CloseReason> {
+            fn rejection(self, $version: i16, $error: raftsman_types::ErrorCode) -> Result<Self::Response, CloseReason> {
                 let $this = self;
-                $answer
+                $response
             }
         }
     };
 }
 
-pub(super) use refusable;
+pub(super) use rejectable;
 
 /// Kafka's message for CLUSTER_AUTHORIZATION_FAILED.
-pub(super) const CLUSTER_REFUSAL: &str = "Cluster authorization failed.";
+pub(super) const CLUSTER_REJECTION: &str = "Cluster authorization failed.";
 
 /// Kafka's message for a group that is not described because of its topics.
 pub(super) const HIDDEN_TOPICS: &str =
@@ -97,6 +97,6 @@ impl<S: Node> Context<S> {
 
     fn assert_stated(&self, operation: Operation, resource_type: ResourceType) {
         let right = (operation, resource_type);
-        debug_assert!(self.rights.contains(&right), "the API's line in the registry does not state {right:?}");
+        debug_assert!(self.permissions.contains(&right), "the API's line in the registry does not state {right:?}");
     }
 }

@@ -24,7 +24,7 @@ use raftsman_replica::ReplicaManager;
 pub struct Context<S = BrokerState> {
     pub caller: Caller,
     /// The rights that the API's line in the registry states.
-    pub rights: &'static [Right],
+    pub permissions: &'static [Right],
     pub peer: Arc<Peer>,
     /// The name and version of the client's software, if it has said so.
     pub software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,

@@ -16,7 +16,7 @@ const COMPLAINT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How long a request waits for the brokers of a new cluster, and for the topic. Some clients do not
 /// ask again.
-const PATIENCE: Duration = Duration::from_secs(5);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before a topic that could not be created is asked for again.
 const RETRY: Duration = Duration::from_millis(250);
 
@@ -93,10 +93,10 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
         // As in KRaft, a broker that is down right now still gets replicas.
         let registered = ctx.state.metadata.load().brokers.len();
         let has_brokers = !usize::try_from(*wanted).is_ok_and(|wanted| registered < wanted);
-        if has_brokers && asked_at.elapsed() < PATIENCE {
+        if has_brokers && asked_at.elapsed() < WAIT_TIMEOUT {
             auto_topics::create(&ctx.state, &raftsman_types::Caller::NODE, &[(*name).into()]).await;
         }
-        if !exists(&ctx.state.metadata.load()) && (last_complaint.is_some() || asked_at.elapsed() >= PATIENCE) {
+        if !exists(&ctx.state.metadata.load()) && (last_complaint.is_some() || asked_at.elapsed() >= WAIT_TIMEOUT) {
             if last_complaint.is_none_or(|last| last.elapsed() > COMPLAINT_INTERVAL) {
                 *last_complaint = Some(Instant::now());
                 let why = match has_brokers {

@@ -16,8 +16,8 @@ use crate::api::{Context, Node};
 
 /// The longest time that a refusal is delayed. It usually takes milliseconds until requests see the
 /// same metadata as the replicas.
-fn patience(refusal: ErrorCode) -> Option<Duration> {
-    match refusal {
+fn max_wait(rejection: ErrorCode) -> Option<Duration> {
+    match rejection {
         ErrorCode::UnknownTopicOrPartition => Some(Duration::from_secs(5)),
         ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch => Some(Duration::from_millis(100)),
         _ => None,
@@ -26,7 +26,7 @@ fn patience(refusal: ErrorCode) -> Option<Duration> {
 
 /// How long a description waits for a new topic. Applying metadata takes longest when a broker has
 /// just stopped and this one takes over hundreds of partitions.
-const PATIENCE_FOR_TOPICS: Duration = Duration::from_secs(1);
+const TOPICS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Waits until requests see the topics, and their partitions, as this broker has received them. A
 /// client that has just created them through another broker would not find them otherwise.
@@ -37,15 +37,15 @@ pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option
         topic.map(|topic| (topic.id, topic.partitions.len()))
     };
     if received.version > seen.version && topics.iter().any(|asked| topic(&received, asked) != topic(&seen, asked)) {
-        ctx.state.metadata().wait_for_version(received.version, PATIENCE_FOR_TOPICS).await;
+        ctx.state.metadata().wait_for_version(received.version, TOPICS_TIMEOUT).await;
     }
 }
 
 /// Delays an answer with these outcomes until the metadata agrees with them.
 pub(crate) async fn await_metadata(ctx: &Context, outcomes: impl Iterator<Item = ErrorCode>) {
-    let Some(patience) = outcomes.filter_map(patience).max() else { return };
+    let Some(max_wait) = outcomes.filter_map(max_wait).max() else { return };
     let version = ctx.state.replicas.metadata_version();
-    if !ctx.state.metadata.wait_for_version(version, patience).await {
+    if !ctx.state.metadata.wait_for_version(version, max_wait).await {
         tracing::debug!(version, "a request was denied by metadata that is not published yet");
     }
 }

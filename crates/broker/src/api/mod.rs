@@ -5,7 +5,6 @@
 //! only to end the connection.
 
 mod admin;
-mod answered;
 mod authorize;
 mod cluster;
 mod cluster_view;
@@ -22,15 +21,15 @@ mod metadata_lag;
 mod node;
 mod produce_queue;
 pub mod registry;
+mod responded;
 mod security;
 mod share;
+mod startup_gate;
 #[cfg(test)]
 mod tests;
 mod transactions;
-mod waiting_room;
 
 pub(crate) use admin::streams_topics::{creator as topic_creator, own_creator as own_topic_creator};
-pub use answered::Answered;
 pub use authorize::{Operation, Resource};
 pub use console_user::{console_client_id, proxy_client_id};
 pub use context::{BrokerState, Context};
@@ -38,3 +37,4 @@ pub use fetch_sessions::FetchSessions;
 pub(crate) use links::link_service;
 pub use node::Node;
 pub use raftsman_net::CloseReason;
+pub use responded::HandlerResponse;

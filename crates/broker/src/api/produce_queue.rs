@@ -2,7 +2,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use raftsman_protocol::Str;
-use raftsman_replica::RefusedBatches;
+use raftsman_replica::RejectedBatches;
 use raftsman_types::ProducerId;
 use tokio::time::Instant;
 
@@ -12,7 +12,7 @@ use crate::schemas::validation::KnownSchemas;
 #[derive(Default)]
 pub struct ProduceHistory {
     /// The refused batches of idempotent producers, which they will send again.
-    pub refused_batches: Mutex<RefusedBatches>,
+    pub rejected_batches: Mutex<RejectedBatches>,
     /// Requests that have not appended yet.
     pub queue: ProduceQueue,
     /// The last transactional id of which a coordinator has confirmed the producer id.

@@ -9,15 +9,15 @@ use bytes::Bytes;
 use futures::FutureExt;
 use raftsman_metadata::{Operation, Right};
 use raftsman_net::panics::{contain, contain_future};
-use raftsman_net::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply, ResponseBudget};
+use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply, ResponseBudget, ResponseFuture};
 use raftsman_protocol::{AnyMessage, ApiKey, Frame, Reader, Request, RequestHeader, encode_response};
 use raftsman_types::Caller;
 
-use super::authorize::Refusable;
+use super::authorize::Rejectable;
 use super::produce_queue::ProduceHistory;
 use super::{
-    Answered, BrokerState, CloseReason, Context, Node, admin, cluster, console_user, data, groups, links, security,
-    share, transactions, waiting_room,
+    BrokerState, CloseReason, Context, HandlerResponse, Node, admin, cluster, console_user, data, groups, links,
+    security, share, startup_gate, transactions,
 };
 use crate::cluster::{ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
@@ -27,7 +27,7 @@ use crate::share::ShareConnection;
 
 /// The longest time for which a connection is muted. A muted connection is not read, so it would
 /// not notice that its client has left, or that the quota has been raised.
-const MUTE_MAX: Duration = Duration::from_secs(300);
+const MAX_MUTE: Duration = Duration::from_secs(300);
 
 /// An API as a listener of the node `S` serves it.
 pub struct Api<S: 'static = BrokerState> {
@@ -37,8 +37,8 @@ pub struct Api<S: 'static = BrokerState> {
     /// Whether a request may start before earlier ones of this API on the connection are complete.
     pub(super) overlaps: bool,
     /// The rights that are checked on this node, by the registry or the handler.
-    pub(super) rights: &'static [Right],
-    pub(super) begin: fn(Arc<Context<S>>, Call) -> Answer,
+    pub(super) permissions: &'static [Right],
+    pub(super) begin: fn(Arc<Context<S>>, Call) -> ResponseFuture,
 }
 
 /// The bytes of a request after its header.
@@ -57,10 +57,10 @@ pub(super) struct Call {
 ///
 /// Every line states the rights that its request needs:
 /// - `needs Read Group`: the registry checks this right on the resource that the request names
-///   ([`Refusable`]), and calls the handler only if the caller has it.
+///   ([`Rejectable`]), and calls the handler only if the caller has it.
 /// - `asks [Read Topic, ..]`: the handler checks these, because they depend on the request's items
 ///   or come after another check. Debug builds panic if it asks for another right, and a test fails
-///   unless `tests::refusals` shows a refusal for each.
+///   unless `tests::rejections` shows a refusal for each.
 /// - `open`: none.
 /// - `forwarded`: the active controller checks those in its own table, `decide/admin/mod.rs`.
 ///   It does so as well for what a handler forwards.
@@ -68,22 +68,22 @@ macro_rules! api {
     (forwarded $key:path, $versions:expr, $module:ident::$request:ident) => {
         api!($key, $versions, admin::forward::<raftsman_protocol::messages::$module::$request>, open)
     };
-    (reading $key:path, $versions:expr, $handle:path, $($rights:tt)+) => {
-        api!(@rights ($key, $versions, false, $crate::api::registry::reading) $handle, $($rights)+)
+    (reading $key:path, $versions:expr, $handle:path, $($permissions:tt)+) => {
+        api!(@permissions ($key, $versions, false, $crate::api::registry::reading) $handle, $($permissions)+)
     };
-    (overlapping $key:path, $versions:expr, $handle:path, $($rights:tt)+) => {
-        api!(@rights ($key, $versions, true, std::convert::identity) $handle, $($rights)+)
+    (overlapping $key:path, $versions:expr, $handle:path, $($permissions:tt)+) => {
+        api!(@permissions ($key, $versions, true, std::convert::identity) $handle, $($permissions)+)
     };
-    ($key:path, $versions:expr, $handle:path, $($rights:tt)+) => {
-        api!(@rights ($key, $versions, false, std::convert::identity) $handle, $($rights)+)
+    ($key:path, $versions:expr, $handle:path, $($permissions:tt)+) => {
+        api!(@permissions ($key, $versions, false, std::convert::identity) $handle, $($permissions)+)
     };
-    (@rights $line:tt $handle:path, open) => {
+    (@permissions $line:tt $handle:path, open) => {
         api!(@line $line [] serve() $handle)
     };
-    (@rights $line:tt $handle:path, asks [$($asked:tt)+]) => {
+    (@permissions $line:tt $handle:path, asks [$($asked:tt)+]) => {
         api!(@line $line [$($asked)+] serve() $handle)
     };
-    (@rights $line:tt $handle:path, needs $operation:ident $resource:ident $(, asks [$($asked:tt)+])?) => {
+    (@permissions $line:tt $handle:path, needs $operation:ident $resource:ident $(, asks [$($asked:tt)+])?) => {
         api!(@line $line [$operation $resource $(, $($asked)+)?] serve_if($operation) $handle)
     };
     (@line ($key:path, $versions:expr, $overlaps:expr, $wrap:path) [$($operation:ident $resource:ident),*]
@@ -93,7 +93,7 @@ macro_rules! api {
             min_version: *$versions.start(),
             max_version: *$versions.end(),
             overlaps: $overlaps,
-            rights: &[$((raftsman_metadata::Operation::$operation, raftsman_metadata::ResourceType::$resource)),*],
+            permissions: &[$((raftsman_metadata::Operation::$operation, raftsman_metadata::ResourceType::$resource)),*],
             begin: |context, call| {
                 $wrap(Box::pin(call.$serve($(raftsman_metadata::Operation::$first,)? context, $handle)))
             },
@@ -104,8 +104,8 @@ macro_rules! api {
 pub(super) use api;
 
 /// Answers a request that only reads.
-pub(super) fn reading(answer: Answer) -> Answer {
-    Box::pin(async { contain_future("a request that only reads", answer).await? })
+pub(super) fn reading(response: ResponseFuture) -> ResponseFuture {
+    Box::pin(async { contain_future("a request that only reads", response).await? })
 }
 
 /// All APIs that this broker serves. ApiVersions is computed from this table.
@@ -254,7 +254,7 @@ impl<S> Api<S> {
     }
 }
 
-type Handled = Result<Answered<Box<dyn AnyMessage>>, CloseReason>;
+type Handled = Result<HandlerResponse<Box<dyn AnyMessage>>, CloseReason>;
 
 /// As in Kafka, bytes after the request are ignored. They are released, so that the request is the only
 /// owner of its frame.
@@ -266,7 +266,7 @@ pub(super) fn decode<R: Request>(mut body: Reader, version: i16) -> Result<R, Cl
 impl Call {
     /// Decodes the request, calls its handler, and encodes the answer. In every version the answer
     /// leaves at once, with the longest pause that a quota asks for (KIP-219).
-    pub(super) async fn serve<S: Node, R: Request, A: Into<Answered<R::Response>>>(
+    pub(super) async fn serve<S: Node, R: Request, A: Into<HandlerResponse<R::Response>>>(
         mut self,
         context: Arc<Context<S>>,
         handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, CloseReason>,
@@ -286,33 +286,35 @@ impl Call {
     ) -> Result<Reply, CloseReason> {
         let began = Instant::now();
         let for_bytes = if key == ApiKey::Produce { quotas.charge_produce(self.request_bytes) } else { Duration::ZERO };
-        let (answered, for_time) = quotas.charge_time(handling).await;
-        let Answered { response, throttle, memory } = answered?;
-        metrics.answered(key, began.elapsed(), response.as_deref());
+        let (responded, for_time) = quotas.charge_time(handling).await;
+        let HandlerResponse { response, throttle, memory } = responded?;
+        metrics.responded(key, began.elapsed(), response.as_deref());
         let for_mutations = quotas.told_by_controller(response.as_deref().map_or(0, AnyMessage::throttle_ms));
         let pause = throttle.max(for_bytes).max(for_time).max(for_mutations);
-        let throttle = pause.min(MUTE_MAX);
+        let throttle = pause.min(MAX_MUTE);
         let Some(mut response) = response else { return Ok(Reply { frame: None, throttle, memory }) };
         response.set_throttle_ms(i32::try_from(pause.as_millis()).unwrap_or(i32::MAX));
         Ok(Reply { frame: Some(quotas.charge_time_later(|| self.respond(key, &*response))?), throttle, memory })
     }
 
     /// Serves a request if its caller has this right on the resource that it names.
-    pub(super) fn serve_if<S: Node, R: Refusable, A: Into<Answered<R::Response>>>(
+    pub(super) fn serve_if<S: Node, R: Rejectable, A: Into<HandlerResponse<R::Response>>>(
         self,
         operation: Operation,
         context: Arc<Context<S>>,
         handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, CloseReason>,
     ) -> impl Future<Output = Result<Reply, CloseReason>> {
-        let checked =
-            async move |ctx: &Context<S>, request: R, version: i16| -> Result<Answered<R::Response>, CloseReason> {
-                if ctx.is_authorized(operation, request.resource()) {
-                    return handle(ctx, request, version).await.map(Into::into);
-                }
-                let error = request.resource().refusal();
-                request.refusal(version, error).map(Answered::from)
-            };
-        self.serve::<S, R, Answered<R::Response>>(context, checked)
+        let checked = async move |ctx: &Context<S>,
+                                  request: R,
+                                  version: i16|
+                    -> Result<HandlerResponse<R::Response>, CloseReason> {
+            if ctx.is_authorized(operation, request.resource()) {
+                return handle(ctx, request, version).await.map(Into::into);
+            }
+            let error = request.resource().rejection();
+            request.rejection(version, error).map(HandlerResponse::from)
+        };
+        self.serve::<S, R, HandlerResponse<R::Response>>(context, checked)
     }
 
     pub(super) fn take_body(&mut self) -> Reader {
@@ -402,13 +404,13 @@ impl ClientConnection {
         let caller = console_user::resolve(&self.state, caller.with_client_id(header.client_id.as_deref()), api.key)?;
         let quotas = if has_quotas { self.quotas.of(&caller)? } else { CallerQuotas::default() };
         if !api.serves(version) {
-            return refuse_version(api, &header);
+            return reject_version(api, &header);
         }
         self.is_near_quota = !quotas.fits_produce(if api.key == ApiKey::Produce { request_bytes } else { 0 });
         let context = Arc::new(Context {
             caller,
             quotas,
-            rights: api.rights,
+            permissions: api.permissions,
             peer: self.peer.clone(),
             software: self.software.clone(),
             produced: self.produced.clone(),
@@ -417,13 +419,13 @@ impl ClientConnection {
         });
         let mut call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
         if !self.state.broker_status.is_admitted() && api.key != ApiKey::ApiVersions {
-            return waiting_room::refuse(api.key, &mut call);
+            return startup_gate::reject(api.key, &mut call);
         }
-        let answer = (api.begin)(context, call);
+        let response = (api.begin)(context, call);
         Ok(match self.state.replicas.listening() {
-            None => Dispatched { answer, overlaps: api.overlaps },
+            None => Dispatched { response, overlaps: api.overlaps },
             // In order, so that later requests wait as well.
-            Some(listening) => Dispatched { answer: Box::pin(listening.then(|()| answer)), overlaps: false },
+            Some(listening) => Dispatched { response: Box::pin(listening.then(|()| response)), overlaps: false },
         })
     }
 }
@@ -439,23 +441,23 @@ impl ConnectionDispatcher for ClientConnection {
 
     /// Without quotas. Otherwise an unauthenticated client could use up those of any client id and fill the table
     /// of meters, and all logins would share the quota of `ANONYMOUS`.
-    fn dispatch_before_login(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
+    fn dispatch_before_authentication(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.prepare(frame, caller, false)
     }
 }
 
 /// A request in an unsupported version ends the connection. Only ApiVersions gets an answer, in
 /// version 0 (KIP-511).
-pub(super) fn refuse_version<S>(api: &Api<S>, header: &RequestHeader) -> Result<Dispatched, CloseReason> {
+pub(super) fn reject_version<S>(api: &Api<S>, header: &RequestHeader) -> Result<Dispatched, CloseReason> {
     let (key, version) = (api.key, header.api_version);
     let (min, max) = (api.min_version, api.max_version);
     if key != ApiKey::ApiVersions {
         return Err(CloseReason::because(format!("{key} version {version} is not served, {min} to {max} are")));
     }
     let correlation_id = header.correlation_id;
-    let answer = async move {
+    let response = async move {
         let frame = encode_response(key, 0, correlation_id, &cluster::api_versions::unsupported_version(min, max));
         frame.map(Reply::from).map_err(|e| CloseReason::because(e.to_string()))
     };
-    Ok(Dispatched { answer: Box::pin(answer), overlaps: false })
+    Ok(Dispatched { response: Box::pin(response), overlaps: false })
 }

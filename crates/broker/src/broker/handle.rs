@@ -19,7 +19,7 @@ const GENERATION_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a controlled shutdown continues without a controller, which may be stopping too.
 const WITHOUT_CONTROLLER: Duration = Duration::from_secs(2);
 /// How long a controlled shutdown waits for the commit of records that were acknowledged before it.
-const COMMIT_PATIENCE: Duration = Duration::from_secs(1);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a broker without a log directory keeps running, so that a heartbeat reports the failure.
 const FAILURE_REPORT_TIME: Duration = Duration::from_secs(1);
 const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -167,7 +167,7 @@ impl BrokerHandle {
             return;
         }
         // With acks=1 the next leaders may not have the last records yet.
-        let (replicas, until) = (&self.state.replicas, Instant::now() + COMMIT_PATIENCE);
+        let (replicas, until) = (&self.state.replicas, Instant::now() + COMMIT_TIMEOUT);
         join_all(replicas.partitions().into_iter().map(|at| replicas.acked_committed(at, until))).await;
         // The controller records the generations with the shutdown. A stalled disk must not delay it.
         let replicas = replicas.clone();

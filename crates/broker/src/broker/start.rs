@@ -32,16 +32,16 @@ use crate::quotas::ClientQuotas;
 use crate::schemas::SchemaService;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
-use raftsman_replica::{HeartbeatAnswer, MissingReplicas, ReplicaConfig, ReplicaManager};
+use raftsman_replica::{HeartbeatOutcome, MissingReplicas, ReplicaConfig, ReplicaManager};
 
 /// The most threads for replication streams, loading groups and timers. The default is half the
 /// number of processors. The tasks of a stream wake each other for every frame, which is cheapest
 /// on one thread. A higher `num.replica.fetchers` takes precedence.
-const MOST_BACKGROUND_THREADS: usize = 4;
+const MAX_BACKGROUND_THREADS: usize = 4;
 
 /// The most tasks of a runtime that wait for disks at the same time, each with a block of 256 KiB
 /// or a group's log.
-const DISK_READERS_MAX: usize = 32;
+const MAX_DISK_READERS: usize = 32;
 
 /// Opens and thereby locks the configured log directories. Unusable ones are left out, unless all
 /// are.
@@ -75,7 +75,7 @@ pub(super) fn start(
     // them.
     let lifecycle = runtime("lifecycle", 1)?;
     let available = std::thread::available_parallelism().map_or(1, usize::from);
-    let usual_threads = available.div_ceil(2).min(MOST_BACKGROUND_THREADS);
+    let usual_threads = available.div_ceil(2).min(MAX_BACKGROUND_THREADS);
     let background = runtime("background", usual_threads.max(config.fetchers.min(available)))?;
     let (incarnation, metadata) = (IncarnationId(Uuid::from_random(rand::random())), MetadataCache::default());
     let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, config.cluster_id.clone()));
@@ -154,7 +154,7 @@ fn settle_listeners(config: &mut BrokerConfig, bound: &[BoundListener]) -> Resul
 }
 
 fn runtime(name: &str, threads: usize) -> std::io::Result<Runtime> {
-    multi_thread(name, threads).max_blocking_threads(DISK_READERS_MAX).build()
+    multi_thread(name, threads).max_blocking_threads(MAX_DISK_READERS).build()
 }
 
 fn open_replicas(
@@ -174,7 +174,7 @@ fn open_replicas(
         journal_bytes: config.journal_bytes,
         tail_cache_bytes: config.memory.recent_batches,
         deferred_bytes: config.memory.pending_appends,
-        disk_patience: 2 * Duration::from_millis(config.session_timeout_ms),
+        disk_stall_timeout: 2 * Duration::from_millis(config.session_timeout_ms),
         file: Arc::new(config.raw.clone()),
         cleaner: config.cleaner,
         checkpoint_interval: config.high_watermark_checkpoint_interval,
@@ -242,7 +242,7 @@ pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
 const CLIENTS_WAIT: Duration = Duration::from_secs(2);
 
 /// Accepts connections once this broker is admitted to the cluster, or has waited for a while: see
-/// `api::waiting_room`.
+/// `api::startup_gate`.
 async fn accept_when_admitted(
     acceptors: Vec<impl Future<Output = ()> + Send + 'static>,
     mut statuses: watch::Receiver<StatusSnapshot>,
@@ -264,7 +264,7 @@ async fn accept_when_admitted(
 }
 
 /// If a network thread does not respond for this long while a disk accepts no writes, it is stuck.
-const THREAD_PATIENCE: Duration = Duration::from_millis(250);
+const THREAD_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Replaces network threads that are stuck in a write. The metadata publisher may be blocked on the
 /// same replica. It is bypassed, so that leader changes and revoked ACLs still take effect.
@@ -275,8 +275,8 @@ async fn free_clients_of_stuck_writes(
 ) {
     while stuck_writes.wait_for(|stuck| *stuck).await.is_ok() {
         metadata.publish_if_newer(metadata.received());
-        threads.replace_stuck(THREAD_PATIENCE).await;
-        tokio::time::sleep(THREAD_PATIENCE).await;
+        threads.replace_stuck(THREAD_TIMEOUT).await;
+        tokio::time::sleep(THREAD_TIMEOUT).await;
     }
 }
 
@@ -336,7 +336,7 @@ fn registration(state: &BrokerState) -> Registration {
         boot_id: kernel_boot_id(),
         clean_shutdown_epoch: state.replicas.clean_shutdown_epoch(),
         min_insync_replicas: config.min_insync_replicas,
-        damaged: state.replicas.damaged(),
+        corrupt: state.replicas.corrupt(),
         durability: config.durability,
         is_cordoned: state.replicas.is_cordoned(),
         features,
@@ -351,8 +351,8 @@ impl SessionObserver for Replicas {
         self.0.replicas.registered(epoch);
     }
 
-    fn controller_heard(&self, sent: std::time::Instant, answer: &HeartbeatAnswer) {
-        self.0.replicas.controller_heard(sent, answer);
+    fn controller_heard(&self, sent: std::time::Instant, response: &HeartbeatOutcome) {
+        self.0.replicas.controller_heard(sent, response);
     }
 
     fn deposed(&self) {

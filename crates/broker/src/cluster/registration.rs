@@ -25,7 +25,7 @@ pub(crate) struct Registration {
     /// `min.insync.replicas` of its file.
     pub(crate) min_insync_replicas: i32,
     /// Replicas found damaged below their recovery point.
-    pub(crate) damaged: Vec<TopicIdPartition>,
+    pub(crate) corrupt: Vec<TopicIdPartition>,
     /// Its `log.durability`.
     pub(crate) durability: Durability,
     /// Whether its file cordons all its log directories.
@@ -74,7 +74,7 @@ impl Registration {
             min_insync_replicas: self.min_insync_replicas,
             // The controller has already been told about damaged replicas, and they may have been
             // repaired since.
-            damaged: if again { all(&missing.gone) } else { self.damaged.iter().map(|at| (*at).into()).collect() },
+            corrupt: if again { all(&missing.gone) } else { self.corrupt.iter().map(|at| (*at).into()).collect() },
             missing: all(&missing.unconfirmed),
             durability: pb::Durability::from(self.durability).into(),
             is_cordoned: self.is_cordoned,

@@ -29,8 +29,8 @@ pub(crate) async fn report_removals(replicas: &ReplicaManager, controller: &Cont
     };
     let of_bucket = async {
         let mut images = cache.subscribe();
-        while images.wait_for(|image| !image.abandoned_folders.is_empty()).await.is_ok() {
-            let emptied = replicas.empty_abandoned_folders().await.iter().map(|id| id_bytes(id.0)).collect();
+        while images.wait_for(|image| !image.abandoned_prefixes.is_empty()).await.is_ok() {
+            let emptied = replicas.empty_abandoned_prefixes().await.iter().map(|id| id_bytes(id.0)).collect();
             report(controller, ReportRemovalsRequest { emptied, ..Default::default() }).await;
             tokio::time::sleep(BUCKET_INTERVAL).await;
         }

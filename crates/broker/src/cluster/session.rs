@@ -14,10 +14,10 @@ use tonic::Streaming;
 
 use super::controller::{AttemptError, Purpose, classify};
 use super::{BrokerStatus, ControllerClient, MetadataCache, Registration};
-use raftsman_replica::{HeartbeatAnswer, MissingReplicas};
+use raftsman_replica::{HeartbeatOutcome, MissingReplicas};
 
 /// The most unanswered heartbeats before a stream counts as stuck.
-const MAX_UNANSWERED: usize = 32;
+const MAX_PENDING: usize = 32;
 /// The longest time between heartbeats while the metadata changes or this broker stops.
 const HURRIED_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_millis(50);
@@ -29,7 +29,7 @@ pub(crate) trait SessionObserver: Send + Sync {
     /// This broker has a new epoch.
     fn registered(&self, epoch: BrokerEpoch);
     /// The active controller answered a heartbeat that was sent at `sent`.
-    fn controller_heard(&self, sent: std::time::Instant, answer: &HeartbeatAnswer);
+    fn controller_heard(&self, sent: std::time::Instant, response: &HeartbeatOutcome);
     /// The active controller no longer knows this broker's registration. It is about to register again.
     fn deposed(&self);
     /// Whether this broker should be fenced because it cannot do what others rely on.
@@ -58,9 +58,9 @@ const SESSIONS_OF_A_DUPLICATE: u32 = 5;
 
 /// The first and the last of a row of refusals because another process has this broker's id.
 #[derive(Default)]
-pub(super) struct DuplicateRefusals(Option<(Instant, Instant)>);
+pub(super) struct DuplicateRejections(Option<(Instant, Instant)>);
 
-impl DuplicateRefusals {
+impl DuplicateRejections {
     /// Counts a refusal, and returns whether the other process is alive. A pause begins a new row:
     /// a controller that becomes active gives every registration a whole session, also a dead one.
     pub(super) fn proves_duplicate(&mut self, now: Instant, session: Duration) -> bool {
@@ -104,7 +104,7 @@ impl Session {
 
     async fn register(&mut self) -> Result<(), String> {
         let mut said = None;
-        let mut refusals = DuplicateRefusals::default();
+        let mut rejections = DuplicateRejections::default();
         loop {
             let (missing, generations) = (self.observer.missing(), self.observer.generations());
             let request = self.registration.request(&self.broker_status, self.client.sender(), &missing, &generations);
@@ -125,7 +125,7 @@ impl Session {
                         // The previous start of this node may still have a session, which ends soon
                         // if that process is gone.
                         ErrorCode::DuplicateBrokerRegistration => {
-                            if refusals.proves_duplicate(Instant::now(), self.session_timeout) {
+                            if rejections.proves_duplicate(Instant::now(), self.session_timeout) {
                                 return Err(format!("node.id={}: {}", self.broker_status.node_id, reply.error_message));
                             }
                             (reply.error_message, RETRY)
@@ -190,8 +190,8 @@ impl Session {
             Ok(channel) => channel,
             Err(error) => return StreamEnd::Broken(error),
         };
-        let (heartbeats, outgoing) = mpsc::channel(MAX_UNANSWERED);
-        let mut stream = Heartbeats { heartbeats, unanswered: VecDeque::new() };
+        let (heartbeats, outgoing) = mpsc::channel(MAX_PENDING);
+        let mut stream = Heartbeats { heartbeats, pending: VecDeque::new() };
         self.observer.resend_log_reports();
         if let Err(end) = self.send_heartbeat(&mut stream, address, None) {
             return end;
@@ -229,7 +229,7 @@ impl Session {
                         Err(status) => return StreamEnd::Broken(classify(address, &status)),
                     };
                     last_reply = Instant::now();
-                    if let Err(end) = self.answered(address, reply, &mut stream) {
+                    if let Err(end) = self.responded(address, reply, &mut stream) {
                         return end;
                     }
                     if !self.observer.has_log_reports() {
@@ -265,8 +265,8 @@ impl Session {
         }
     }
 
-    fn answered(&self, address: &str, reply: BrokerHeartbeatReply, stream: &mut Heartbeats) -> Result<(), StreamEnd> {
-        let sent = stream.unanswered.pop_front();
+    fn responded(&self, address: &str, reply: BrokerHeartbeatReply, stream: &mut Heartbeats) -> Result<(), StreamEnd> {
+        let sent = stream.pending.pop_front();
         match i16::try_from(reply.error_code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code) {
             ErrorCode::None => {}
             ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered => {
@@ -275,15 +275,15 @@ impl Session {
             }
             code => return Err(broken(address, &format!("a heartbeat failed with {code}"))),
         }
-        self.client.controllers().answered(address);
+        self.client.controllers().responded(address);
         self.client.controllers().has_committed(reply.metadata_version);
-        let answer = HeartbeatAnswer {
+        let response = HeartbeatOutcome {
             fenced: reply.fenced,
             metadata_version: reply.metadata_version,
             unclean_leader_election: reply.unclean_leader_election,
         };
         if let Some(sent) = sent {
-            self.observer.controller_heard(sent.into_std(), &answer);
+            self.observer.controller_heard(sent.into_std(), &response);
         }
         self.broker_status.set_unfenced(!reply.fenced);
         if reply.may_shut_down {
@@ -332,17 +332,17 @@ impl Session {
 struct Heartbeats {
     heartbeats: mpsc::Sender<BrokerHeartbeat>,
     /// The send times of heartbeats without an answer.
-    unanswered: VecDeque<Instant>,
+    pending: VecDeque<Instant>,
 }
 
 impl Heartbeats {
     fn send(&mut self, heartbeat: BrokerHeartbeat, address: &str) -> Result<(), AttemptError> {
         let stuck = || AttemptError::Unknown(format!("{address}: heartbeats do not get through"));
-        if self.unanswered.len() >= MAX_UNANSWERED {
+        if self.pending.len() >= MAX_PENDING {
             return Err(stuck());
         }
         self.heartbeats.try_send(heartbeat).map_err(|_| stuck())?;
-        self.unanswered.push_back(Instant::now());
+        self.pending.push_back(Instant::now());
         Ok(())
     }
 }

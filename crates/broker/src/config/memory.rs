@@ -28,8 +28,8 @@ const MIB: usize = 1 << 20;
 impl MemoryBudgets {
     /// The approximate memory of one upload to object storage.
     pub const UPLOAD_BYTES: usize = 32 * MIB;
-    pub const HTTP_RESPONSES_MAX: usize = 128 * MIB;
-    pub const PROXY_REQUESTS_MAX: usize = 192 * MIB;
+    pub const MAX_HTTP_RESPONSES: usize = 128 * MIB;
+    pub const MAX_PROXY_REQUESTS: usize = 192 * MIB;
 
     /// The defaults for a memory limit. From 512 MiB on, they add up to at most 15/16 of it.
     pub fn within(limit: Option<usize>) -> MemoryBudgets {
@@ -46,8 +46,8 @@ impl MemoryBudgets {
             remote_cache: part(16, 32, 256),
             uploads: part(16, 32, 320) / Self::UPLOAD_BYTES * Self::UPLOAD_BYTES,
             schemas: limit.map_or(usize::MAX, |limit| limit / 8),
-            http_responses: part(16, 16, Self::HTTP_RESPONSES_MAX / MIB),
-            proxy_requests: part(8, 64, Self::PROXY_REQUESTS_MAX / MIB),
+            http_responses: part(16, 16, Self::MAX_HTTP_RESPONSES / MIB),
+            proxy_requests: part(8, 64, Self::MAX_PROXY_REQUESTS / MIB),
         }
     }
 }

@@ -21,7 +21,7 @@ pub use group::{Assignor, Bounded, ConsumerGroupConfig, GroupConfig, StreamsGrou
 pub use listener::ListenerConfig;
 pub use loggers::{LogLevel, Loggers, NoLoggers, NoSuchLogger};
 pub use memory::MemoryBudgets;
-pub use raftsman_net::{BROKERS_ROOM, Login, MAX_CONNECTIONS, NetworkConfig, SaslServer, Security};
+pub use raftsman_net::{MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS, SaslCredentials, SaslServer, Security};
 pub use raftsman_quota::Window;
 pub use raftsman_replica::{CleanerConfig, RemoteConfig};
 pub use share::{Limit, ShareConfig, ShareGroupConfig};

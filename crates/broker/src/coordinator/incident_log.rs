@@ -8,8 +8,8 @@ use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
 /// Lines of one kind are limited for this long after the first. Then the rest is summed up.
 const WINDOW: Duration = Duration::from_secs(10);
 /// The most lines of one kind in a window, and the most of them about one name.
-const LINES_MAX: u32 = 20;
-const LINES_PER_NAME_MAX: u32 = 3;
+const MAX_LINES: u32 = 20;
+const MAX_LINES_PER_NAME: u32 = 3;
 
 /// A line for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,10 +64,10 @@ impl IncidentLog {
     /// Returns the lines to log now: this one if it is within the limits, after summaries that are due.
     pub fn admit(&mut self, now: MonotonicTime, line: Line) -> Vec<Line> {
         let mut lines = self.summaries(now);
-        let new = Window { limiter: LogLimiter::new(LINES_MAX, WINDOW), skipped: None };
+        let new = Window { limiter: LogLimiter::new(MAX_LINES, WINDOW), skipped: None };
         let window = self.windows.entry(line.kind).or_insert(new);
         let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(&line.name);
-        if window.limiter.admit_keyed(now, &[LogKey { hash, lines_max: LINES_PER_NAME_MAX }]).is_some() {
+        if window.limiter.admit_keyed(now, &[LogKey { hash, lines_max: MAX_LINES_PER_NAME }]).is_some() {
             lines.push(line);
         } else {
             window.skipped = Some((window.skipped.as_ref().map_or(0, |(count, _)| *count) + 1, line));

@@ -32,7 +32,7 @@ pub(super) enum LoadError {
     #[error("the log could not be read: {0}")]
     Read(#[from] FetchError),
     #[error("the log holds a corrupt batch: {0}")]
-    Damaged(#[from] BatchError),
+    Corrupt(#[from] BatchError),
     #[error("the log ends at offset {found} instead of {expected}")]
     Short { found: Offset, expected: Offset },
     #[error("the broker is stopping")]

@@ -55,13 +55,13 @@ impl CoordinatorService {
             .map(|driver| driver.ask(&request_context, &Request::ListGroups))
             .collect();
         let mut counts = BTreeMap::new();
-        for answer in asked {
-            let answer = match answer {
-                Ok(answer) => answer,
+        for response in asked {
+            let response = match response {
+                Ok(response) => response,
                 Err(receiver) => self.runtime.received(self.timeout(&Request::ListGroups), receiver).await,
             };
             // A shard that moves or is being loaded is counted later, or elsewhere.
-            let Ok(Reply::ListGroups(Ok(groups))) = answer else { continue };
+            let Ok(Reply::ListGroups(Ok(groups))) = response else { continue };
             for group in groups {
                 *counts.entry((group.group_type, group.group_state)).or_default() += 1;
             }

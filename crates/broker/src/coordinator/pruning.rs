@@ -20,7 +20,7 @@ use super::{RequestContext, SHARE_STATE_TOPIC};
 /// The pause between two rounds.
 const INTERVAL: Duration = Duration::from_secs(60);
 /// How many states are written at a time.
-const WRITES_MAX: usize = 256;
+const MAX_WRITES: usize = 256;
 
 type Driver = Arc<ShardDriver<ShareState>>;
 
@@ -72,12 +72,12 @@ async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Optio
         state.filter(|state| records > 2 * state.len()).map(|state| state.keys().cloned().collect())
     });
     let Some(keys) = keys else { return Ok(None) };
-    let timeout = runtime.answer_timeout();
+    let timeout = runtime.response_timeout();
     let writes = stream::iter(keys).map(|key| async move {
         let request = Request { key, action: Action::Rewrite };
         runtime.ask(driver, &RequestContext::this_broker(), &request, Some(timeout)).await?.map(drop)
     });
-    writes.buffer_unordered(WRITES_MAX).try_collect::<()>().await?;
+    writes.buffer_unordered(MAX_WRITES).try_collect::<()>().await?;
     // Without any state, nothing above has waited for the last tombstones.
     let committed = runtime.log.committed(driver.at, driver.leader_epoch, log.log_end_offset - 1, timeout);
     committed.await.map_err(|error| error.error_code())?;

@@ -30,7 +30,7 @@ const CREATION: Duration = Duration::from_secs(2);
 const ELECTION: Duration = Duration::from_millis(50);
 
 /// The error for requests whose driver was dropped without an answer, which only happens when the process stops.
-pub(super) const UNANSWERED: ErrorCode = ErrorCode::NotCoordinator;
+pub(super) const PENDING: ErrorCode = ErrorCode::NotCoordinator;
 /// The error for requests that waited too long. What they wrote may still be committed; all of them may be repeated.
 pub(super) const LATE: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 
@@ -54,7 +54,7 @@ pub(super) struct Runtime<M: Machine> {
     limits: RwLock<Limits>,
     incidents: Mutex<IncidentLog>,
     broker_id: BrokerId,
-    answer_timeout: Duration,
+    response_timeout: Duration,
     clock: Arc<dyn Clock>,
     image: RwLock<Arc<MetadataImage>>,
     drivers: RwLock<BTreeMap<TopicIdPartition, Arc<ShardDriver<M>>>>,
@@ -64,7 +64,7 @@ pub(super) struct Runtime<M: Machine> {
 pub(super) struct RuntimeConfig {
     pub broker_id: BrokerId,
     /// The timeout for answers that wait only for commits.
-    pub answer_timeout: Duration,
+    pub response_timeout: Duration,
     /// `message.max.bytes` in the broker's file. The topic may have another limit.
     pub message_max_bytes: usize,
 }
@@ -91,7 +91,7 @@ impl<M: Machine> Runtime<M> {
             incidents: Mutex::default(),
             metrics: CoordinatorMetrics::default(),
             broker_id: config.broker_id,
-            answer_timeout: config.answer_timeout,
+            response_timeout: config.response_timeout,
             clock,
             image: RwLock::default(),
             drivers: RwLock::default(),
@@ -142,9 +142,9 @@ impl<M: Machine> Runtime<M> {
     /// clients would pause for longer, and some would not ask again.
     pub async fn wait_for_shard(&self, name: &str) {
         self.wait_while(|| match self.driver_of(name) {
-            Ok(driver) if driver.is_loading() => Some(self.answer_timeout),
+            Ok(driver) if driver.is_loading() => Some(self.response_timeout),
             Ok(driver) if self.log.is_serving(driver.at, driver.leader_epoch) => None,
-            Err(_) if leader_of::<M>(&self.image(), name).is_none() => Some(CREATION.min(self.answer_timeout)),
+            Err(_) if leader_of::<M>(&self.image(), name).is_none() => Some(CREATION.min(self.response_timeout)),
             _ => Some(ELECTION),
         })
         .await;
@@ -152,22 +152,22 @@ impl<M: Machine> Runtime<M> {
 
     /// Waits a limited time while shards are being loaded.
     pub async fn wait_for_all_shards(&self) {
-        self.wait_while(|| self.drivers().iter().any(|driver| driver.is_loading()).then_some(self.answer_timeout))
+        self.wait_while(|| self.drivers().iter().any(|driver| driver.is_loading()).then_some(self.response_timeout))
             .await;
     }
 
-    /// Waits until `patience` returns `None`, or the time that it returns has passed since the
+    /// Waits until `max_wait` returns `None`, or the time that it returns has passed since the
     /// call. It is evaluated again whenever shards change.
-    async fn wait_while(&self, patience: impl Fn() -> Option<Duration>) {
-        if patience().is_none() {
+    async fn wait_while(&self, max_wait: impl Fn() -> Option<Duration>) {
+        if max_wait().is_none() {
             return;
         }
         let began = Instant::now();
         loop {
             let mut changed = pin!(self.shards_changed.notified());
             changed.as_mut().enable();
-            let Some(patience) = patience() else { return };
-            if tokio::time::timeout_at(began + patience, changed).await.is_err() {
+            let Some(max_wait) = max_wait() else { return };
+            if tokio::time::timeout_at(began + max_wait, changed).await.is_err() {
                 return;
             }
         }
@@ -205,7 +205,7 @@ impl<M: Machine> Runtime<M> {
             proof.await;
         }
         match driver.ask(request_context, request) {
-            Ok(answer) => answer,
+            Ok(response) => response,
             Err(receiver) => self.received(timeout, receiver).await,
         }
     }
@@ -221,15 +221,15 @@ impl<M: Machine> Runtime<M> {
             Some(timeout) => tokio::time::timeout(timeout, receiver).await,
         };
         match received {
-            Ok(Ok(answer)) => answer,
-            Ok(Err(_)) => Err(UNANSWERED),
+            Ok(Ok(response)) => response,
+            Ok(Err(_)) => Err(PENDING),
             Err(_) => Err(LATE),
         }
     }
 
     /// The timeout for answers that wait only for commits.
-    pub fn answer_timeout(&self) -> Duration {
-        self.answer_timeout
+    pub fn response_timeout(&self) -> Duration {
+        self.response_timeout
     }
 
     /// Writes the marker that ends a producer's transaction in a partition, and completes when it is committed. The call
@@ -241,7 +241,7 @@ impl<M: Machine> Runtime<M> {
     ) -> impl Future<Output = Result<(), ErrorCode>> + Send + use<M> {
         let written = self.driver_at(at).and_then(|driver| {
             let offset = driver.end_transaction(marker)?;
-            Ok(self.log.committed(at, driver.leader_epoch, offset, self.answer_timeout))
+            Ok(self.log.committed(at, driver.leader_epoch, offset, self.response_timeout))
         });
         async move { written?.await.map_err(|_| LATE) }
     }

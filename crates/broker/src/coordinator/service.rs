@@ -57,7 +57,7 @@ impl CoordinatorService {
         };
         let shared = RuntimeConfig {
             broker_id: config.node_id,
-            answer_timeout: Duration::from_millis(groups.offsets_commit_timeout_ms),
+            response_timeout: Duration::from_millis(groups.offsets_commit_timeout_ms),
             message_max_bytes: config.message_max_bytes,
         };
         let dial = move |_: LeaderEpoch, call: Call| match call {
@@ -100,7 +100,7 @@ impl CoordinatorService {
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;
-        self.answered(request_context, request, self.put(request_context, request, None)).await
+        self.responded(request_context, request, self.put(request_context, request, None)).await
     }
 
     /// Starts a [`Verification`]. Call it before asking the transaction's coordinator whether the
@@ -122,7 +122,7 @@ impl CoordinatorService {
         verification: &Verification,
     ) -> Reply {
         self.prove_leadership(request).await;
-        self.answered(request_context, request, self.put(request_context, request, Some(verification))).await
+        self.responded(request_context, request, self.put(request_context, request, Some(verification))).await
     }
 
     /// Waits a limited time if the request's group is about to be served here. A classic heartbeat
@@ -141,17 +141,17 @@ impl CoordinatorService {
         }
     }
 
-    async fn answered(
+    async fn responded(
         &self,
         request_context: &RequestContext,
         request: &Request,
-        answer: Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>>,
+        response: Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>>,
     ) -> Reply {
-        let answer = match answer {
-            Ok(answer) => answer,
+        let response = match response {
+            Ok(response) => response,
             Err(receiver) => self.runtime.received(self.timeout(request), receiver).await,
         };
-        answer.unwrap_or_else(|error| request.refusal(request_context.version, error))
+        response.unwrap_or_else(|error| request.rejection(request_context.version, error))
     }
 
     /// Passes a request to its shard. Returns the answer, or a receiver if the answer comes later.
@@ -175,15 +175,15 @@ impl CoordinatorService {
         self.runtime.wait_for_all_shards().await;
         let (mut groups, mut error) = (Vec::new(), ErrorCode::None);
         for driver in self.runtime.drivers() {
-            let answer = match driver.ask(request_context, &Request::ListGroups) {
-                Ok(answer) => answer,
+            let response = match driver.ask(request_context, &Request::ListGroups) {
+                Ok(response) => response,
                 Err(receiver) => self.runtime.received(self.timeout(&Request::ListGroups), receiver).await,
             };
-            match answer {
+            match response {
                 Ok(Reply::ListGroups(Ok(listed))) => groups.extend(listed),
                 // It moved away meanwhile: its new coordinator lists it.
                 Err(ErrorCode::NotCoordinator) => {}
-                Err(refusal) | Ok(Reply::ListGroups(Err(refusal))) => error = refusal,
+                Err(rejection) | Ok(Reply::ListGroups(Err(rejection))) => error = rejection,
                 Ok(_) => error = ErrorCode::UnknownServerError,
             }
         }
@@ -225,6 +225,6 @@ impl CoordinatorService {
     /// The timeout for an answer. `None` for requests that wait for other members.
     pub(super) fn timeout(&self, request: &Request) -> Option<Duration> {
         let waits_for_members = matches!(request, Request::JoinGroup(_) | Request::SyncGroup(_));
-        (!waits_for_members).then(|| self.runtime.answer_timeout())
+        (!waits_for_members).then(|| self.runtime.response_timeout())
     }
 }

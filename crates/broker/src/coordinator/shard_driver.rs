@@ -137,10 +137,10 @@ impl<M: Machine> ShardDriver<M> {
         if !M::only_reads(request) {
             step();
         } else if contain("a request that only reads a coordinator", step).is_err() {
-            inner.answer(id, Err(ErrorCode::UnknownServerError));
+            inner.respond(id, Err(ErrorCode::UnknownServerError));
         }
         match receiver.try_recv() {
-            Ok(answer) => Ok(answer),
+            Ok(response) => Ok(response),
             Err(_) => Err(receiver),
         }
     }
@@ -181,10 +181,10 @@ impl<M: Machine> ShardDriver<M> {
 
     /// Passes the result of a call to the shard. It is dropped if the shard was loaded again since
     /// the call.
-    pub fn answered(self: &Arc<Self>, incarnation: u64, answer: M::CallResult) {
+    pub fn responded(self: &Arc<Self>, incarnation: u64, response: M::CallResult) {
         let mut inner = self.inner.lock();
         if inner.incarnation == incarnation {
-            self.step(&mut inner, Event::CallResult(answer));
+            self.step(&mut inner, Event::CallResult(response));
         }
     }
 
@@ -268,8 +268,8 @@ impl<M: Machine> ShardDriver<M> {
         let mut effects = std::collections::VecDeque::from(effects);
         while let Some(effect) = effects.pop_front() {
             match effect {
-                Effect::Reply { request, reply } => inner.answer(request, Ok(reply)),
-                Effect::Refuse { request, error } => inner.answer(request, Err(error)),
+                Effect::Reply { request, reply } => inner.respond(request, Ok(reply)),
+                Effect::Reject { request, error } => inner.respond(request, Err(error)),
                 Effect::Call(call) => self.runtime.shell.call(Arc::clone(self), inner.incarnation, call),
                 Effect::Report(incident) => self.runtime.report(incident.into()),
                 Effect::Append { write, transaction, records } => match self.append(now, transaction, &records) {
@@ -293,7 +293,7 @@ impl<M: Machine> ShardDriver<M> {
         let appends = match batches::encode(records, transaction, now.wall, self.runtime.limits()) {
             Ok(appends) => appends,
             Err(error) => {
-                self.report_refusal(records, &error);
+                self.report_rejection(records, &error);
                 return Written::Nothing(match error {
                     Unwritable::TooLarge { .. } => M::too_large(records),
                     Unwritable::Format(_) => ErrorCode::UnknownServerError,
@@ -310,14 +310,14 @@ impl<M: Machine> ShardDriver<M> {
         last_offset.map_or(Written::Unknown, Written::All)
     }
 
-    fn report_refusal(&self, records: &[M::Record], error: &dyn Display) {
+    fn report_rejection(&self, records: &[M::Record], error: &dyn Display) {
         let about = records.first().map(|record| format!(" about {:?}", record.subject())).unwrap_or_default();
         let text = format!("the coordinator could not write to {}-{}{about}: {error}", M::TOPIC, self.at.partition);
         self.runtime.report(Line::warning("rejected writes of a coordinator", text));
     }
 
     fn not_appended(&self, error: &AppendError, records: &[M::Record], is_partial: bool) -> Written {
-        self.report_refusal(records, error);
+        self.report_rejection(records, error);
         match error {
             _ if is_partial => Written::Unknown,
             AppendError::NotLeaderOrFollower | AppendError::UnknownTopicOrPartition => {
@@ -348,8 +348,8 @@ impl<M: Machine> ShardDriver<M> {
         inner.uncommitted = None;
         inner.incarnation += 1;
         for effect in effects {
-            if let Effect::Refuse { request, error } = effect {
-                inner.answer(request, Err(error));
+            if let Effect::Reject { request, error } = effect {
+                inner.respond(request, Err(error));
             }
         }
         // All requests are answered, even those that the machine has forgotten.
@@ -447,10 +447,10 @@ impl<M: Machine> Inner<M> {
         }
     }
 
-    fn answer(&mut self, request: RequestId, answer: ShardReply<M>) {
+    fn respond(&mut self, request: RequestId, response: ShardReply<M>) {
         if let Some(waiting) = self.waiting.remove(&request) {
             // The client may have hung up.
-            let _ = waiting.send(answer);
+            let _ = waiting.send(response);
         }
     }
 

@@ -20,7 +20,7 @@ use crate::peers::{Peers, ask_share_state};
 /// The pause before a coordinator is asked again, unless the metadata changes before.
 const PAUSE: Duration = Duration::from_millis(20);
 /// How many partitions of a group are initialized at a time.
-const INITIALIZING_MAX: usize = 256;
+const MAX_INITIALIZING: usize = 256;
 
 /// The share coordinator of this broker, and its client for those of other brokers. Cheap to clone.
 #[derive(Clone)]
@@ -38,7 +38,7 @@ impl ShareStateService {
     pub fn new(config: &BrokerConfig, replicas: ReplicaManager, peers: Peers, tokio: Handle) -> ShareStateService {
         let shared = RuntimeConfig {
             broker_id: config.node_id,
-            answer_timeout: config.share.write_timeout,
+            response_timeout: config.share.write_timeout,
             message_max_bytes: config.message_max_bytes,
         };
         let shell = Shell::Running(tokio.clone(), Arc::new(|_, call| match call {}));
@@ -58,24 +58,24 @@ impl ShareStateService {
         let name = request.key.name();
         self.runtime.wait_for_shard(&name).await;
         let driver = self.runtime.driver_of(&name)?;
-        self.runtime.ask(&driver, request_context, request, Some(self.runtime.answer_timeout())).await?
+        self.runtime.ask(&driver, request_context, request, Some(self.runtime.response_timeout())).await?
     }
 
-    /// Asks the coordinator of a state, on whichever broker. Waits up to `patience` for one that is
+    /// Asks the coordinator of a state, on whichever broker. Waits up to `max_wait` for one that is
     /// moving or loading.
-    pub async fn ask(&self, request: &Request, patience: Duration) -> Reply {
+    pub async fn ask(&self, request: &Request, max_wait: Duration) -> Reply {
         let asked_at = Instant::now();
         loop {
             let mut images = self.peers.images();
             let image = images.borrow_and_update().clone();
-            let answer = match leader_of::<ShareState>(&image, &request.key.name()) {
+            let response = match leader_of::<ShareState>(&image, &request.key.name()) {
                 Some(leader) if leader == self.own_id => self.ask_here(&RequestContext::this_broker(), request).await,
                 Some(leader) => ask_share_state(&self.peers, leader, request).await,
                 None => Err(ErrorCode::CoordinatorNotAvailable),
             };
-            match answer {
-                Err(error) if is_temporary(error) && asked_at.elapsed() < patience => {}
-                _ => return answer,
+            match response {
+                Err(error) if is_temporary(error) && asked_at.elapsed() < max_wait => {}
+                _ => return response,
             }
             let _ = tokio::time::timeout(PAUSE, images.changed()).await;
         }
@@ -95,7 +95,7 @@ impl ShareStateService {
                 }
             }
         });
-        let done: Vec<_> = each.buffer_unordered(INITIALIZING_MAX).collect().await;
+        let done: Vec<_> = each.buffer_unordered(MAX_INITIALIZING).collect().await;
         NewSharePartitions { group_id: asked.group_id, partitions: done.into_iter().flatten().collect() }
     }
 

@@ -65,8 +65,8 @@ impl<M: Machine> Shell<M> {
     pub fn call(&self, driver: Arc<ShardDriver<M>>, incarnation: u64, call: M::Call) {
         match self {
             Shell::Running(tokio, dial) => {
-                let answer = dial(driver.leader_epoch, call);
-                drop(tokio.spawn(boxed(async move { driver.answered(incarnation, answer.await) })));
+                let response = dial(driver.leader_epoch, call);
+                drop(tokio.spawn(boxed(async move { driver.responded(incarnation, response.await) })));
             }
             Shell::Stepped(work) => work.lock().calls.push(OpenCall { driver, incarnation, call }),
         }

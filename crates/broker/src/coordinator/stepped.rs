@@ -7,7 +7,7 @@
 //! | [`load`](SteppedCoordinator::load) | reads logs |
 //! | [`take_up_commits`](SteppedCoordinator::take_up_commits) | waits for commits |
 //! | [`tick`](SteppedCoordinator::tick) | keeps time |
-//! | [`take_calls`](SteppedCoordinator::take_calls), [`answered`](SteppedCoordinator::answered) | asks other brokers |
+//! | [`take_calls`](SteppedCoordinator::take_calls), [`responded`](SteppedCoordinator::responded) | asks other brokers |
 //! | [`PendingRequest::poll`] | waits for a response |
 
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use rand::rngs::StdRng;
 use tokio::sync::oneshot;
 
 use super::loader::{LoadRange, RETRY};
-use super::runtime::{LATE, Runtime, RuntimeConfig, UNANSWERED};
+use super::runtime::{LATE, PENDING, Runtime, RuntimeConfig};
 use super::shard_driver::{ShardDriver, ShardReply, Uncommitted};
 pub use super::share_state::is_temporary;
 use super::shell::{OpenCall, Shell};
@@ -90,8 +90,8 @@ impl<M: Machine> PendingCall<M> {
 pub struct PendingRequest<M: Machine> {
     request: M::Request,
     version: i16,
-    refusal: fn(&M::Request, i16, ErrorCode) -> M::Reply,
-    answer: Result<Option<ShardReply<M>>, oneshot::Receiver<ShardReply<M>>>,
+    rejection: fn(&M::Request, i16, ErrorCode) -> M::Reply,
+    response: Result<Option<ShardReply<M>>, oneshot::Receiver<ShardReply<M>>>,
     gives_up_at: Option<MonotonicTime>,
 }
 
@@ -125,8 +125,8 @@ impl SteppedGroups {
         verification: Option<&Verification>,
     ) -> PendingRequest<Groups> {
         let service = self.service();
-        let (timeout, answer) = (service.timeout(&request), service.put(request_context, &request, verification));
-        self.question(request_context, request, groups::Request::refusal, answer, timeout)
+        let (timeout, response) = (service.timeout(&request), service.put(request_context, &request, verification));
+        self.question(request_context, request, groups::Request::rejection, response, timeout)
     }
 
     /// Appends the marker that ends a producer's transaction in a partition of `__consumer_offsets`. Returns its commit.
@@ -168,12 +168,12 @@ impl SteppedTransactions {
         request: transactions::Request,
     ) -> PendingRequest<transactions::Transactions> {
         let id = request.transactional_id().ok_or(ErrorCode::InvalidRequest);
-        let answer = match id.and_then(|id| self.runtime.driver_of(id)) {
+        let response = match id.and_then(|id| self.runtime.driver_of(id)) {
             Ok(driver) => driver.ask(request_context, &request),
             Err(error) => Ok(Err(error)),
         };
-        let timeout = Some(self.runtime.answer_timeout());
-        self.question(request_context, request, |request, _, error| request.refusal(error), answer, timeout)
+        let timeout = Some(self.runtime.response_timeout());
+        self.question(request_context, request, |request, _, error| request.rejection(error), response, timeout)
     }
 }
 
@@ -194,21 +194,21 @@ impl SteppedShareStates {
         request_context: &RequestContext,
         request: share_state::Request,
     ) -> PendingRequest<share_state::ShareState> {
-        let answer = match self.runtime.driver_of(&request.key.name()) {
+        let response = match self.runtime.driver_of(&request.key.name()) {
             Ok(driver) => driver.ask(request_context, &request),
             Err(error) => Ok(Err(error)),
         };
-        let timeout = Some(self.runtime.answer_timeout());
-        self.question(request_context, request, |_, _, error| Err(error), answer, timeout)
+        let timeout = Some(self.runtime.response_timeout());
+        self.question(request_context, request, |_, _, error| Err(error), response, timeout)
     }
 }
 
 impl<M: Machine> SteppedCoordinator<M> {
     /// A coordinator without shards over these replicas; `rng` makes its random numbers. Requests that depend on commits
-    /// alone are given up after `answer_timeout`.
+    /// alone are given up after `response_timeout`.
     pub fn new(
         config: M::Config,
-        answer_timeout: Duration,
+        response_timeout: Duration,
         message_max_bytes: usize,
         broker_id: BrokerId,
         replicas: &SteppedReplicas,
@@ -216,7 +216,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         rng: StdRng,
     ) -> SteppedCoordinator<M> {
         let log = Arc::new(replicas.manager().clone());
-        let shared = RuntimeConfig { broker_id, answer_timeout, message_max_bytes };
+        let shared = RuntimeConfig { broker_id, response_timeout, message_max_bytes };
         let runtime = Runtime::new(Shell::stepped(rng), log, config, shared, clock);
         SteppedCoordinator { runtime, loads: Vec::new(), commits: Vec::new(), calls: Vec::new() }
     }
@@ -231,13 +231,19 @@ impl<M: Machine> SteppedCoordinator<M> {
         &mut self,
         request_context: &RequestContext,
         request: M::Request,
-        refusal: fn(&M::Request, i16, ErrorCode) -> M::Reply,
-        answer: Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>>,
+        rejection: fn(&M::Request, i16, ErrorCode) -> M::Reply,
+        response: Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>>,
         timeout: Option<Duration>,
     ) -> PendingRequest<M> {
         self.collect();
         let gives_up_at = timeout.map(|timeout| self.runtime.now().monotonic + timeout);
-        PendingRequest { request, version: request_context.version, refusal, answer: answer.map(Some), gives_up_at }
+        PendingRequest {
+            request,
+            version: request_context.version,
+            rejection,
+            response: response.map(Some),
+            gives_up_at,
+        }
     }
 
     /// Takes the calls that shards have made.
@@ -246,8 +252,8 @@ impl<M: Machine> SteppedCoordinator<M> {
     }
 
     /// Gives a shard the answer to its call.
-    pub fn answered(&mut self, call: PendingCall<M>, answer: M::CallResult) {
-        call.0.driver.answered(call.0.incarnation, answer);
+    pub fn responded(&mut self, call: PendingCall<M>, response: M::CallResult) {
+        call.0.driver.responded(call.0.incarnation, response);
         self.collect();
     }
 
@@ -404,15 +410,15 @@ impl<M: Machine> Commit<M> {
 impl<M: Machine> PendingRequest<M> {
     /// The answer, once it is there.
     pub fn poll(&mut self, now: MonotonicTime) -> Option<M::Reply> {
-        let answer = match &mut self.answer {
-            Ok(answer) => answer.take()?,
+        let response = match &mut self.response {
+            Ok(response) => response.take()?,
             Err(receiver) => match receiver.try_recv() {
-                Ok(answer) => answer,
-                Err(oneshot::error::TryRecvError::Closed) => Err(UNANSWERED),
+                Ok(response) => response,
+                Err(oneshot::error::TryRecvError::Closed) => Err(PENDING),
                 Err(oneshot::error::TryRecvError::Empty) if self.gives_up_at.is_some_and(|at| now >= at) => Err(LATE),
                 Err(oneshot::error::TryRecvError::Empty) => return None,
             },
         };
-        Some(answer.unwrap_or_else(|error| (self.refusal)(&self.request, self.version, error)))
+        Some(response.unwrap_or_else(|error| (self.rejection)(&self.request, self.version, error)))
     }
 }

@@ -21,7 +21,7 @@ use crate::config::BrokerConfig;
 use crate::peers::{Batches, Marker, Peers};
 
 /// How long an answer is waited for. Clients ask again.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long Produce and TxnOffsetCommit wait for a coordinator that moves.
 const MOVING: Duration = Duration::from_secs(3);
 /// How long they wait for the producer's last transaction to end. The coordinator itself waits for a part of that.
@@ -71,7 +71,7 @@ impl TransactionService {
         let markers = MarkerWriter::new(own_id, replicas.clone(), groups, peers.clone(), tokio.clone());
         let shared = RuntimeConfig {
             broker_id: own_id,
-            answer_timeout: ANSWER_TIMEOUT,
+            response_timeout: RESPONSE_TIMEOUT,
             message_max_bytes: config.message_max_bytes,
         };
         let shell = Shell::Running(tokio.clone(), dial(producer_ids, markers.clone()));
@@ -105,13 +105,13 @@ impl TransactionService {
     /// Asks the coordinator of a transactional id, if it is this broker. One that was just elected is waited for: clients would
     /// pause for longer.
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
-        let Some(id) = request.transactional_id() else { return request.refusal(ErrorCode::InvalidRequest) };
+        let Some(id) = request.transactional_id() else { return request.rejection(ErrorCode::InvalidRequest) };
         self.runtime.wait_for_shard(id).await;
-        let answer = match self.runtime.driver_of(id) {
-            Ok(driver) => self.runtime.ask(&driver, request_context, request, Some(ANSWER_TIMEOUT)).await,
+        let response = match self.runtime.driver_of(id) {
+            Ok(driver) => self.runtime.ask(&driver, request_context, request, Some(RESPONSE_TIMEOUT)).await,
             Err(error) => Err(error),
         };
-        answer.unwrap_or_else(|error| request.refusal(error))
+        response.unwrap_or_else(|error| request.rejection(error))
     }
 
     /// Asks the coordinator of a producer's transaction, on whichever broker, to verify or add
@@ -125,7 +125,7 @@ impl TransactionService {
             let outcomes = self.join_once(&image, &asked).await;
             let passes = outcomes.iter().filter_map(|(partition, error)| passes_after(&image, partition, *error)).max();
             match passes {
-                Some(patience) if asked_at.elapsed() < patience => {}
+                Some(max_wait) if asked_at.elapsed() < max_wait => {}
                 _ => return outcomes,
             }
             let _ = tokio::time::timeout(PAUSE, images.changed()).await;
@@ -136,19 +136,19 @@ impl TransactionService {
         match leader_of::<Transactions>(image, &asked.transactional_id) {
             Some(leader) if leader == self.own_id => {
                 if !asked.partitions.iter().all(|partition| has_partition(image, partition)) {
-                    return refused(asked, ErrorCode::UnknownTopicOrPartition);
+                    return rejected(asked, ErrorCode::UnknownTopicOrPartition);
                 }
                 let request = Request::AddPartitions(asked.clone());
                 match self.ask(&RequestContext::this_broker(), &request).await {
                     Reply::AddPartitions(outcomes) => outcomes,
                     other => {
                         tracing::error!("unexpected coordinator response to AddPartitions: {other:?}");
-                        refused(asked, ErrorCode::UnknownServerError)
+                        rejected(asked, ErrorCode::UnknownServerError)
                     }
                 }
             }
             Some(leader) => self.elsewhere.ask(leader, asked.clone()).await,
-            None => refused(asked, ErrorCode::CoordinatorNotAvailable),
+            None => rejected(asked, ErrorCode::CoordinatorNotAvailable),
         }
     }
 
@@ -165,7 +165,7 @@ impl TransactionService {
         let request = Request::List(filter.clone());
         self.runtime.wait_for_all_shards().await;
         for driver in self.runtime.drivers() {
-            match self.runtime.ask(&driver, request_context, &request, Some(ANSWER_TIMEOUT)).await {
+            match self.runtime.ask(&driver, request_context, &request, Some(RESPONSE_TIMEOUT)).await {
                 Ok(Reply::List(listed)) => transactions.extend(listed?),
                 // It moved away meanwhile: its new coordinator lists it.
                 Err(ErrorCode::NotCoordinator) => {}
@@ -225,7 +225,7 @@ pub(crate) fn has_partition(image: &MetadataImage, (topic, index): &Partition) -
     image.topic_by_name(topic).is_some_and(|topic| topic.partition(*index).is_some())
 }
 
-fn refused(asked: &AddPartitions, error: ErrorCode) -> Vec<(Partition, ErrorCode)> {
+fn rejected(asked: &AddPartitions, error: ErrorCode) -> Vec<(Partition, ErrorCode)> {
     asked.partitions.iter().map(|partition| (partition.clone(), error)).collect()
 }
 

@@ -25,8 +25,8 @@ use crate::cluster::{BrokerStatus, MetadataCache};
 use crate::config::BrokerConfig;
 
 /// Markers are checked every `remote.log.manager.task.interval.ms`, within these limits.
-const INTERVAL_MIN: Duration = Duration::from_secs(1);
-const INTERVAL_MAX: Duration = Duration::from_secs(10);
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a confirmation waits for the list of markers.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -86,7 +86,7 @@ impl GuardedBucket {
             status: Arc::clone(status),
             broker: Arc::clone(broker),
             metadata: metadata.clone(),
-            interval: remote.task_interval.clamp(INTERVAL_MIN, INTERVAL_MAX),
+            interval: remote.task_interval.clamp(MIN_INTERVAL, MAX_INTERVAL),
             session_timeout: Duration::from_millis(config.session_timeout_ms),
             storage: crc32c(config.log_dirs.iter().find_map(identify).unwrap_or_default().as_bytes()),
             has_backups: remote.backup_interval.is_some(),
@@ -102,7 +102,7 @@ impl GuardedBucket {
             if let Err(error) = &outcome {
                 tracing::debug!("cannot check the object storage for a second writer: {error}");
             }
-            tokio::time::sleep(if outcome.is_ok() { self.interval } else { INTERVAL_MIN }).await;
+            tokio::time::sleep(if outcome.is_ok() { self.interval } else { MIN_INTERVAL }).await;
         }
     }
 
@@ -121,7 +121,7 @@ impl GuardedBucket {
     }
 
     async fn markers(&self, cluster_id: &str) -> Result<Vec<WriterMarker>, BucketError> {
-        let keys = self.bucket.list(&WriterMarker::folder(cluster_id)).await?;
+        let keys = self.bucket.list(&WriterMarker::prefix(cluster_id)).await?;
         Ok(keys.iter().filter_map(|key| WriterMarker::parse(key)).collect())
     }
 
@@ -169,7 +169,7 @@ impl GuardedBucket {
             obsolete.append(&mut own);
         }
         // The predecessor may be the original of which this broker is a copy. It needs time to object.
-        let delay = if has_predecessor { 2 * self.interval + INTERVAL_MIN } else { Duration::ZERO };
+        let delay = if has_predecessor { 2 * self.interval + MIN_INTERVAL } else { Duration::ZERO };
         self.status.allow_deleting_objects(delay);
         if !obsolete.is_empty()
             && let Err(error) =
@@ -238,7 +238,7 @@ impl GuardedBucket {
 /// Whether the metadata refers to objects. It does before the first one is written.
 fn has_objects(image: &MetadataImage) -> bool {
     !image.remote_logs.is_empty()
-        || !image.abandoned_folders.is_empty()
+        || !image.abandoned_prefixes.is_empty()
         || image.deleted_topics.values().any(|deleted| !deleted.remote_logs.is_empty())
 }
 
@@ -268,8 +268,8 @@ impl Bucket for GuardedBucket {
         })
     }
 
-    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
-        self.bucket.list(folder)
+    fn list<'a>(&'a self, directory: &'a str) -> BucketFuture<'a, Vec<String>> {
+        self.bucket.list(directory)
     }
 }
 

@@ -13,27 +13,27 @@ use tokio::sync::oneshot;
 use super::Peers;
 
 /// After this time a request no longer holds up the next one: what it waits for may be one partition's followers.
-const PATIENCE: Duration = Duration::from_millis(10);
+const WAIT_TIMEOUT: Duration = Duration::from_millis(10);
 /// Requests to one broker that may take longer than that at a time.
-const SLOW_MAX: usize = 4;
+const MAX_SLOW: usize = 4;
 /// What goes into one request at most.
-const TOGETHER_MAX: usize = 1_000;
+const MAX_TOGETHER: usize = 1_000;
 /// What may wait for one broker. More is refused.
-const WAITING_MAX: usize = 20_000;
+const MAX_WAITING: usize = 20_000;
 
 /// Something that is asked of another broker, if possible with others of its kind in one request.
 pub(crate) trait BatchItem: Sized + Send + Sync + 'static {
-    type Answer: Send + 'static;
+    type Output: Send + 'static;
 
     /// Asks a broker. There is one answer for each item, in their order.
-    fn ask<'a>(peers: &'a Peers, broker: BrokerId, items: &'a [Self]) -> BoxFuture<'a, Vec<Self::Answer>>;
+    fn ask<'a>(peers: &'a Peers, broker: BrokerId, items: &'a [Self]) -> BoxFuture<'a, Vec<Self::Output>>;
 
     /// The answer if the broker cannot be asked.
-    fn refusal(&self, error: ErrorCode) -> Self::Answer;
+    fn rejection(&self, error: ErrorCode) -> Self::Output;
 }
 
 /// Items for one request, and who waits for the answers.
-type Together<I> = (Vec<I>, Vec<oneshot::Sender<<I as BatchItem>::Answer>>);
+type Together<I> = (Vec<I>, Vec<oneshot::Sender<<I as BatchItem>::Output>>);
 
 /// Collects what is asked of each broker while a request to it is under way.
 pub(crate) struct Batches<I: BatchItem> {
@@ -43,7 +43,7 @@ pub(crate) struct Batches<I: BatchItem> {
 }
 
 struct Queue<I: BatchItem> {
-    waiting: Vec<(I, oneshot::Sender<I::Answer>)>,
+    waiting: Vec<(I, oneshot::Sender<I::Output>)>,
     /// Whether a request is under way that is not slow yet.
     is_asking: bool,
     slow: usize,
@@ -56,25 +56,25 @@ impl<I: BatchItem> Batches<I> {
     }
 
     /// Asks a broker. A failure is an answer, too.
-    pub async fn ask(self: &Arc<Self>, broker: BrokerId, item: I) -> I::Answer {
-        let answer = {
+    pub async fn ask(self: &Arc<Self>, broker: BrokerId, item: I) -> I::Output {
+        let response = {
             let mut queues = self.queues.lock();
             let queue = queues.entry(broker).or_default();
-            if queue.waiting.len() >= WAITING_MAX {
-                return item.refusal(ErrorCode::NetworkException);
+            if queue.waiting.len() >= MAX_WAITING {
+                return item.rejection(ErrorCode::NetworkException);
             }
-            let refusal = item.refusal(ErrorCode::NetworkException);
+            let rejection = item.rejection(ErrorCode::NetworkException);
             let (sender, receiver) = oneshot::channel();
             queue.waiting.push((item, sender));
             self.start(broker, queue);
-            async move { receiver.await.unwrap_or(refusal) }
+            async move { receiver.await.unwrap_or(rejection) }
         };
-        answer.await
+        response.await
     }
 
     /// Has what waits asked, unless a request is under way that it should wait for.
     fn start(self: &Arc<Self>, broker: BrokerId, queue: &mut Queue<I>) {
-        if !queue.waiting.is_empty() && !queue.is_asking && queue.slow < SLOW_MAX {
+        if !queue.waiting.is_empty() && !queue.is_asking && queue.slow < MAX_SLOW {
             queue.is_asking = true;
             self.tokio.spawn(boxed(Arc::clone(self).ask_all(broker)));
         }
@@ -84,16 +84,16 @@ impl<I: BatchItem> Batches<I> {
     async fn ask_all(self: Arc<Self>, broker: BrokerId) {
         while let Some((items, senders)) = self.next(broker) {
             let mut asked = pin!(I::ask(&self.peers, broker, &items));
-            let (answers, was_slow) = match tokio::time::timeout(PATIENCE, &mut asked).await {
-                Ok(answers) => (answers, false),
+            let (responses, was_slow) = match tokio::time::timeout(WAIT_TIMEOUT, &mut asked).await {
+                Ok(responses) => (responses, false),
                 Err(_) => {
                     self.note(broker, |queue| (queue.is_asking, queue.slow) = (false, queue.slow + 1));
                     (asked.await, true)
                 }
             };
-            for (answer, sender) in answers.into_iter().zip(senders) {
+            for (response, sender) in responses.into_iter().zip(senders) {
                 // Who asked may have given up.
-                let _ = sender.send(answer);
+                let _ = sender.send(response);
             }
             if was_slow {
                 self.note(broker, |queue| queue.slow -= 1);
@@ -105,7 +105,7 @@ impl<I: BatchItem> Batches<I> {
     fn next(&self, broker: BrokerId) -> Option<Together<I>> {
         let mut queues = self.queues.lock();
         let queue = queues.get_mut(&broker)?;
-        let together = queue.waiting.len().min(TOGETHER_MAX);
+        let together = queue.waiting.len().min(MAX_TOGETHER);
         queue.is_asking = together > 0;
         queue.is_asking.then(|| queue.waiting.drain(..together).unzip())
     }

@@ -6,7 +6,7 @@ use raftsman_types::BrokerId;
 use super::PeerError;
 
 /// No answer to another broker is longer.
-const LONGEST_ANSWER: usize = 100 << 20;
+const MAX_RESPONSE_BYTES: usize = 100 << 20;
 
 /// A connection to another broker, for one request at a time.
 pub(super) struct Connection {
@@ -27,7 +27,7 @@ impl Connection {
     ) -> Result<Connection, PeerError> {
         let address = raftsman_net::join_host_port(host, port);
         let exchange = match raftsman_net::connect(host, port, security).await {
-            Ok(stream) => Exchange::new(stream, Some(client_id), LONGEST_ANSWER),
+            Ok(stream) => Exchange::new(stream, Some(client_id), MAX_RESPONSE_BYTES),
             Err(error) => return Err(PeerError::Connection { broker, address, error }),
         };
         let mut connection = Connection { broker, address, exchange, versions: ServedVersions::default() };

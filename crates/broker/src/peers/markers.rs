@@ -34,20 +34,20 @@ pub(crate) struct Marker {
 }
 
 impl BatchItem for Marker {
-    type Answer = Vec<(Partition, ErrorCode)>;
+    type Output = Vec<(Partition, ErrorCode)>;
 
-    fn ask<'a>(peers: &'a Peers, broker: BrokerId, markers: &'a [Marker]) -> BoxFuture<'a, Vec<Self::Answer>> {
+    fn ask<'a>(peers: &'a Peers, broker: BrokerId, markers: &'a [Marker]) -> BoxFuture<'a, Vec<Self::Output>> {
         async move {
             let request = WriteTxnMarkersRequest { markers: markers.iter().map(encoded).collect() };
             match peers.ask(broker, &request, VERSION, TIMEOUT).await {
                 Ok(response) => sorted(markers, &response),
-                Err(error) => markers.iter().map(|marker| marker.refusal(error.code())).collect(),
+                Err(error) => markers.iter().map(|marker| marker.rejection(error.code())).collect(),
             }
         }
         .boxed()
     }
 
-    fn refusal(&self, error: ErrorCode) -> Self::Answer {
+    fn rejection(&self, error: ErrorCode) -> Self::Output {
         self.partitions.iter().map(|partition| (partition.clone(), error)).collect()
     }
 }

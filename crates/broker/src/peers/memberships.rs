@@ -20,28 +20,28 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Whether partitions belong to a producer's transaction; unless it only verifies, the coordinator adds them.
 impl BatchItem for AddPartitions {
-    type Answer = Vec<(Partition, ErrorCode)>;
+    type Output = Vec<(Partition, ErrorCode)>;
 
-    fn ask<'a>(peers: &'a Peers, broker: BrokerId, asked: &'a [AddPartitions]) -> BoxFuture<'a, Vec<Self::Answer>> {
+    fn ask<'a>(peers: &'a Peers, broker: BrokerId, asked: &'a [AddPartitions]) -> BoxFuture<'a, Vec<Self::Output>> {
         async move {
             let transactions = asked.iter().map(encoded).collect();
             let request = AddPartitionsToTxnRequest { transactions, ..Default::default() };
             match peers.ask(broker, &request, VERSION, TIMEOUT).await {
                 Ok(response) if response.error_code != 0 => {
                     let error = ErrorCode::from_code(response.error_code);
-                    asked.iter().map(|asked| asked.refusal(error)).collect()
+                    asked.iter().map(|asked| asked.rejection(error)).collect()
                 }
                 Ok(response) => {
                     let mut results = response.results_by_transaction.into_iter();
-                    asked.iter().map(|asked| answer(asked, results.next())).collect()
+                    asked.iter().map(|asked| respond(asked, results.next())).collect()
                 }
-                Err(error) => asked.iter().map(|asked| asked.refusal(error.code())).collect(),
+                Err(error) => asked.iter().map(|asked| asked.rejection(error.code())).collect(),
             }
         }
         .boxed()
     }
 
-    fn refusal(&self, error: ErrorCode) -> Self::Answer {
+    fn rejection(&self, error: ErrorCode) -> Self::Output {
         self.partitions.iter().map(|partition| (partition.clone(), error)).collect()
     }
 }
@@ -72,7 +72,7 @@ fn topics(asked: &AddPartitions) -> Vec<AddPartitionsToTxnTopic> {
 }
 
 /// Answers come in the order of the items. One that is missing or about something else says nothing.
-fn answer(asked: &AddPartitions, result: Option<AddPartitionsToTxnResult>) -> Vec<(Partition, ErrorCode)> {
+fn respond(asked: &AddPartitions, result: Option<AddPartitionsToTxnResult>) -> Vec<(Partition, ErrorCode)> {
     let result = result.filter(|result| result.transactional_id == asked.transactional_id);
     let topics = result.into_iter().flat_map(|result| result.topic_results);
     let found: BTreeMap<Partition, ErrorCode> = topics

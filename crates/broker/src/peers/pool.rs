@@ -13,7 +13,7 @@ use super::PeerError;
 use super::connection::Connection;
 
 /// Connections to a broker that are kept while nothing is asked.
-const IDLE_MAX: usize = 4;
+const MAX_IDLE: usize = 4;
 
 /// The way to the other brokers of the cluster. Cheap to clone.
 #[derive(Clone)]
@@ -61,15 +61,15 @@ impl Peers {
     ) -> Result<R::Response, PeerError> {
         let mut images = self.images();
         let fenced = images.wait_for(|image| !is_present(image, broker));
-        let answer = tokio::select! {
+        let response = tokio::select! {
             biased;
-            asked = tokio::time::timeout(timeout, self.ask_patiently(broker, request, version)) => {
+            asked = tokio::time::timeout(timeout, self.ask_with_retries(broker, request, version)) => {
                 asked.unwrap_or(Err(PeerError::TimedOut { broker, api: R::KEY, timeout }))
             }
             _ = fenced => Err(PeerError::Absent(broker)),
         };
-        self.note(broker, answer.as_ref().err());
-        answer
+        self.note(broker, response.as_ref().err());
+        response
     }
 
     /// Logs when a broker stops to answer, and when it answers again.
@@ -85,7 +85,7 @@ impl Peers {
         }
     }
 
-    async fn ask_patiently<R: Request>(
+    async fn ask_with_retries<R: Request>(
         &self,
         broker: BrokerId,
         request: &R,
@@ -96,13 +96,13 @@ impl Peers {
         if let Some(mut kept) = self.take(broker, &address) {
             match kept.ask(request, version).await {
                 Err(PeerError::Connection { .. }) => {}
-                answered => return self.keep(kept, answered),
+                responded => return self.keep(kept, responded),
             }
         }
         let client_id = super::client_id::of_broker(&self.image(), self.own_id).into();
         let mut fresh = Connection::open(broker, &host, port, client_id, &self.security).await?;
-        let answered = fresh.ask(request, version).await;
-        self.keep(fresh, answered)
+        let responded = fresh.ask(request, version).await;
+        self.keep(fresh, responded)
     }
 
     fn address_of(&self, broker: BrokerId) -> Result<(Arc<str>, u16), PeerError> {
@@ -120,15 +120,15 @@ impl Peers {
             .find_map(|mut connection| (connection.address == address && !connection.is_spent()).then_some(connection))
     }
 
-    fn keep<T>(&self, connection: Connection, answered: Result<T, PeerError>) -> Result<T, PeerError> {
-        if matches!(answered, Ok(_) | Err(PeerError::Unsupported { .. } | PeerError::Unwritable(_))) {
+    fn keep<T>(&self, connection: Connection, responded: Result<T, PeerError>) -> Result<T, PeerError> {
+        if matches!(responded, Ok(_) | Err(PeerError::Unsupported { .. } | PeerError::Unwritable(_))) {
             let mut idle = self.idle.lock();
             let kept = idle.entry(connection.broker).or_default();
-            if kept.len() < IDLE_MAX {
+            if kept.len() < MAX_IDLE {
                 kept.push(connection);
             }
         }
-        answered
+        responded
     }
 }
 

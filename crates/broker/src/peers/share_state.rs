@@ -21,40 +21,40 @@ pub(crate) async fn ask_share_state(peers: &Peers, broker: BrokerId, request: &R
             let data = initialize::PartitionData { partition, state_epoch: *state_epoch, start_offset: *start };
             let topics = vec![initialize::InitializeStateData { topic_id: topic, partitions: vec![data] }];
             let asked = initialize::InitializeShareGroupStateRequest { group_id: group, topics };
-            let answer = peers.ask(broker, &asked, 0, TIMEOUT).await.map_err(|error| error.code())?;
-            let result = answer.results.into_iter().flat_map(|topic| topic.partitions).next();
+            let response = peers.ask(broker, &asked, 0, TIMEOUT).await.map_err(|error| error.code())?;
+            let result = response.results.into_iter().flat_map(|topic| topic.partitions).next();
             outcome(result.map(|result| result.error_code)).map(|()| None)
         }
         Action::Read { leader_epoch } => {
             let data = read::PartitionData { partition, leader_epoch: *leader_epoch };
             let topics = vec![read::ReadStateData { topic_id: topic, partitions: vec![data] }];
             let asked = read::ReadShareGroupStateRequest { group_id: group, topics };
-            let answer = peers.ask(broker, &asked, 0, TIMEOUT).await.map_err(|error| error.code())?;
-            let result = answer.results.into_iter().flat_map(|topic| topic.partitions).next();
+            let response = peers.ask(broker, &asked, 0, TIMEOUT).await.map_err(|error| error.code())?;
+            let result = response.results.into_iter().flat_map(|topic| topic.partitions).next();
             outcome(result.as_ref().map(|result| result.error_code))?;
             Ok(result.map(|result| Arc::new(from_read(result, *leader_epoch))))
         }
         Action::Write(change) => {
             let topics = vec![write::WriteStateData { topic_id: topic, partitions: vec![to_write(partition, change)] }];
             let asked = write::WriteShareGroupStateRequest { group_id: group, topics };
-            let answer = peers.ask(broker, &asked, 1, TIMEOUT).await.map_err(|error| error.code())?;
-            let result = answer.results.into_iter().flat_map(|topic| topic.partitions).next();
+            let response = peers.ask(broker, &asked, 1, TIMEOUT).await.map_err(|error| error.code())?;
+            let result = response.results.into_iter().flat_map(|topic| topic.partitions).next();
             outcome(result.map(|result| result.error_code)).map(|()| None)
         }
         Action::Delete => {
             let data = delete::PartitionData { partition };
             let topics = vec![delete::DeleteStateData { topic_id: topic, partitions: vec![data] }];
             let asked = delete::DeleteShareGroupStateRequest { group_id: group, topics };
-            let answer = peers.ask(broker, &asked, 0, TIMEOUT).await.map_err(|error| error.code())?;
-            let result = answer.results.into_iter().flat_map(|topic| topic.partitions).next();
+            let response = peers.ask(broker, &asked, 0, TIMEOUT).await.map_err(|error| error.code())?;
+            let result = response.results.into_iter().flat_map(|topic| topic.partitions).next();
             outcome(result.map(|result| result.error_code)).map(|()| None)
         }
         Action::Summarize => {
             let data = summary::PartitionData { partition, leader_epoch: -1 };
             let topics = vec![summary::ReadStateSummaryData { topic_id: topic, partitions: vec![data] }];
             let asked = summary::ReadShareGroupStateSummaryRequest { group_id: group, topics };
-            let answer = peers.ask(broker, &asked, 1, TIMEOUT).await.map_err(|error| error.code())?;
-            let result = answer.results.into_iter().flat_map(|topic| topic.partitions).next();
+            let response = peers.ask(broker, &asked, 1, TIMEOUT).await.map_err(|error| error.code())?;
+            let result = response.results.into_iter().flat_map(|topic| topic.partitions).next();
             outcome(result.as_ref().map(|result| result.error_code))?;
             Ok(result.filter(|result| result.start_offset > NOT_BEGUN).map(|result| Arc::new(from_summary(&result))))
         }

@@ -33,7 +33,7 @@ struct OtherBroker {
 /// A request for markers, and where its answer goes. Dropping it closes the connection.
 struct Asked {
     request: WriteTxnMarkersRequest,
-    answer: oneshot::Sender<WriteTxnMarkersResponse>,
+    response: oneshot::Sender<WriteTxnMarkersResponse>,
 }
 
 impl OtherBroker {
@@ -69,9 +69,9 @@ async fn serve(mut stream: TcpStream, asked: mpsc::UnboundedSender<Asked>) {
             encode_response(ApiKey::ApiVersions, version, id, &response)
         } else {
             let request = WriteTxnMarkersRequest::decode(&mut reader, version).unwrap();
-            let (answer, answered) = oneshot::channel();
-            asked.send(Asked { request, answer }).ok();
-            let Ok(response) = answered.await else { return };
+            let (reply, responded) = oneshot::channel();
+            asked.send(Asked { request, response: reply }).ok();
+            let Ok(response) = responded.await else { return };
             encode_response(ApiKey::WriteTxnMarkers, version, id, &response)
         };
         stream.write_all(&frame.unwrap().into_contiguous()).await.unwrap();
@@ -80,7 +80,7 @@ async fn serve(mut stream: TcpStream, asked: mpsc::UnboundedSender<Asked>) {
 
 impl Asked {
     /// Answers for all partitions alike.
-    fn answer(self, error: ErrorCode) {
+    fn respond(self, error: ErrorCode) {
         let partition =
             |index: &i32| WritableTxnMarkerPartitionResult { partition_index: *index, error_code: error.code() };
         let topic = |topic: &WritableTxnMarkerTopic| WritableTxnMarkerTopicResult {
@@ -91,7 +91,7 @@ impl Asked {
             producer_id: marker.producer_id,
             topics: marker.topics.iter().map(topic).collect(),
         });
-        self.answer.send(WriteTxnMarkersResponse { markers: markers.collect() }).unwrap();
+        self.response.send(WriteTxnMarkersResponse { markers: markers.collect() }).unwrap();
     }
 }
 
@@ -153,15 +153,15 @@ async fn what_is_asked_meanwhile_goes_together_in_the_next_request() {
         // The first request takes long and holds up no other.
         let next = other.next().await;
         next.request.markers.iter().for_each(|marker| assert!(left.remove(&marker.producer_id)));
-        next.answer(ErrorCode::NotLeaderOrFollower);
+        next.respond(ErrorCode::NotLeaderOrFollower);
         requests += 1;
     }
     assert!(requests < 10, "{requests} requests for 28 markers");
-    for answer in later {
-        assert_eq!(answer.await.unwrap(), all(ErrorCode::NotLeaderOrFollower));
+    for response in later {
+        assert_eq!(response.await.unwrap(), all(ErrorCode::NotLeaderOrFollower));
     }
     assert!(!first.is_finished());
-    asked.answer(ErrorCode::None);
+    asked.respond(ErrorCode::None);
     assert_eq!(first.await.unwrap(), all(ErrorCode::None));
 }
 
@@ -170,11 +170,11 @@ async fn a_kept_connection_that_broke_is_replaced() {
     let (mut other, peers) = OtherBroker::start().await;
     let batches = Batches::new(peers, Handle::current());
     let first = ask(&batches, 1);
-    other.next().await.answer(ErrorCode::None);
+    other.next().await.respond(ErrorCode::None);
     assert_eq!(first.await.unwrap(), all(ErrorCode::None));
     let second = ask(&batches, 2);
     drop(other.next().await);
-    other.next().await.answer(ErrorCode::None);
+    other.next().await.respond(ErrorCode::None);
     assert_eq!(second.await.unwrap(), all(ErrorCode::None));
 }
 
@@ -191,7 +191,7 @@ async fn nobody_waits_for_a_broker_that_was_fenced() {
     let (mut other, peers) = OtherBroker::start().await;
     let batches = Batches::new(peers.clone(), Handle::current());
     let asked = ask(&batches, 1);
-    let _unanswered = other.next().await;
+    let _pending = other.next().await;
     peers.publish(&image(other.port, BrokerState::Fenced));
     assert_eq!(asked.await.unwrap(), all(ErrorCode::NetworkException));
 }

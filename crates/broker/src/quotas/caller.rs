@@ -34,7 +34,7 @@ impl CallerQuotas {
     /// Whether a Produce request of this size would need no pause now.
     pub(crate) fn fits_produce(&self, bytes: usize) -> bool {
         let quota = self.get(|limits| &limits.produce);
-        quota.is_none_or(|(node, quota)| quota.room(node.now()).is_ok_and(|room| room >= bytes as f64))
+        quota.is_none_or(|(node, quota)| quota.space(node.now()).is_ok_and(|space| space >= bytes as f64))
     }
 
     pub(crate) fn charge_produce(&self, bytes: usize) -> Duration {
@@ -46,9 +46,9 @@ impl CallerQuotas {
     ///
     /// # Errors
     /// It may read nothing, and the client has to pause.
-    pub(crate) fn fetch_room(&self) -> Result<usize, Duration> {
+    pub(crate) fn fetch_space(&self) -> Result<usize, Duration> {
         let Some((node, quota)) = self.get(|limits| &limits.fetch) else { return Ok(usize::MAX) };
-        quota.room(node.now()).map(|room| (room as usize).max(1)).map_err(|pause| node.paused(quota, pause))
+        quota.space(node.now()).map(|space| (space as usize).max(1)).map_err(|pause| node.paused(quota, pause))
     }
 
     /// Counts records that a fetch has read.

@@ -52,6 +52,6 @@ impl ConnectionQuotas {
 
     fn is_over_rate(&self, caller: &Caller) -> bool {
         let quota = caller.address.and_then(|address| self.node.of_address(address));
-        quota.is_some_and(|quota| quota.room(self.node.now()).is_err())
+        quota.is_some_and(|quota| quota.space(self.node.now()).is_err())
     }
 }

@@ -8,7 +8,7 @@ use raftsman_types::{Caller, MonotonicTime};
 use crate::cluster::MetadataCache;
 
 /// The longest time for which a new connection is held back.
-const CONNECTION_PAUSE_MAX: Duration = Duration::from_secs(1);
+const MAX_CONNECTION_PAUSE: Duration = Duration::from_secs(1);
 
 /// The usage of all clients of this broker.
 pub struct ClientQuotas {
@@ -33,20 +33,20 @@ impl ClientQuotas {
     /// Its address is over its quota. It was not counted, and has to wait for this long.
     pub(crate) fn admit_connection(&self, address: IpAddr) -> Result<(), Duration> {
         let Some(quota) = self.of_address(address) else { return Ok(()) };
-        quota.admit(self.now(), 1.0).map_err(|pause| self.paused(&quota, pause.min(CONNECTION_PAUSE_MAX)))
+        quota.admit(self.now(), 1.0).map_err(|pause| self.paused(&quota, pause.min(MAX_CONNECTION_PAUSE)))
     }
 
     /// Counts bytes that a client writes in another way than with Produce. Returns how long the
     /// write has to wait for the client's earlier ones.
     ///
     /// # Errors
-    /// It would have to wait for longer than `patience`, and was not counted.
-    pub(crate) fn admit_write(&self, caller: &Caller, bytes: usize, patience: Duration) -> Result<Duration, Duration> {
+    /// It would have to wait for longer than `max_wait`, and was not counted.
+    pub(crate) fn admit_write(&self, caller: &Caller, bytes: usize, max_wait: Duration) -> Result<Duration, Duration> {
         let Some(quota) = self.of_caller(&self.metadata.load(), QuotaKind::Produce, caller) else {
             return Ok(Duration::ZERO);
         };
-        let pause = self.paused(&quota, quota.room(self.now()).err().unwrap_or_default());
-        if pause > patience {
+        let pause = self.paused(&quota, quota.space(self.now()).err().unwrap_or_default());
+        if pause > max_wait {
             return Err(pause);
         }
         quota.charge(self.now(), bytes as f64);

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use super::topic::{Location, locate};
-use super::{PATIENCE, RETRY, SchemaService, Unavailable};
+use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 
 /// After this long without questions, the task waits at the leader for new records. A question
 /// cancels that wait, which should not happen for each of many.
@@ -31,7 +31,7 @@ pub(super) struct Progress {
     pub registry: Option<Arc<Registry>>,
     /// The questions up to this one were asked before that end was looked up, or before the topic
     /// was found to be unfit.
-    pub answered: u64,
+    pub responded: u64,
     pub failure: Option<Unavailable>,
 }
 
@@ -61,7 +61,7 @@ pub(super) async fn run(service: SchemaService) {
             continue;
         };
         let is_unfit = matches!(failure, Unavailable::Unfit(_));
-        let lasts = failing_since.get_or_insert_with(Instant::now).elapsed() > PATIENCE;
+        let lasts = failing_since.get_or_insert_with(Instant::now).elapsed() > WAIT_TIMEOUT;
         if !is_logged && (is_unfit || (lasts && failure != Unavailable::NotJoined)) {
             tracing::warn!("the schema registry is not available: {failure}");
             is_logged = true;
@@ -69,7 +69,7 @@ pub(super) async fn run(service: SchemaService) {
         follower.is_complete = false;
         follower.service.0.progress.send_modify(|progress| {
             if is_unfit {
-                (progress.registry, progress.answered) = (None, asked);
+                (progress.registry, progress.responded) = (None, asked);
             }
             progress.failure = Some(failure);
         });
@@ -91,7 +91,7 @@ impl Follower {
             self.replayed = Replayed { topic, ..Replayed::default() };
             (self.read_at, self.is_complete) = (Instant::now(), false);
         }
-        let is_idle = self.is_complete && service.0.progress.borrow().answered == asked;
+        let is_idle = self.is_complete && service.0.progress.borrow().responded == asked;
         let position = self.replayed.position;
         let read = async {
             match (location, is_idle) {
@@ -121,7 +121,7 @@ impl Follower {
         };
         if self.is_complete {
             let registry = Some(Arc::new(self.replayed.registry.clone()));
-            service.0.progress.send_replace(Progress { registry, answered: asked, failure: None });
+            service.0.progress.send_replace(Progress { registry, responded: asked, failure: None });
         }
         Ok(())
     }

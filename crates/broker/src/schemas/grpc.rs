@@ -16,7 +16,7 @@ use tonic::{Code, Status};
 
 use super::leader::{self, ChangeError, READ_WAIT};
 use super::topic::Location;
-use super::{PATIENCE, RestRequest, SchemaService};
+use super::{RestRequest, SchemaService, WAIT_TIMEOUT};
 
 /// How long a leader that is stopped or cut off goes unnoticed.
 const SILENCE_LIMIT: Duration = Duration::from_secs(2);
@@ -47,7 +47,7 @@ impl SchemaService {
             reply.map(tonic::Response::into_inner).map_err(|status| describe(from.leader, &status))
         };
         let late = || format!("its leader, broker {}, did not respond in time", from.leader);
-        timeout(if waits { READ_WAIT + PATIENCE } else { PATIENCE }, reading).await.map_err(|_| late())?
+        timeout(if waits { READ_WAIT + WAIT_TIMEOUT } else { WAIT_TIMEOUT }, reading).await.map_err(|_| late())?
     }
 
     pub(super) async fn change_at(

@@ -13,7 +13,7 @@ use raftsman_types::{Caller, ErrorCode, LeaderEpoch, TopicIdPartition, WallTime}
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::topic::{self, Location};
-use super::{PATIENCE, RestRequest, SchemaService};
+use super::{RestRequest, SchemaService, WAIT_TIMEOUT};
 
 /// How long a read waits for new records.
 pub(super) const READ_WAIT: Duration = Duration::from_secs(30);
@@ -86,37 +86,37 @@ impl SchemaService {
     /// Decides a request on the whole log, and answers when its records are committed. The future
     /// may be dropped at any point, because the next change waits for what this one has appended.
     pub(super) async fn change(&self, caller: &Caller, request: &RestRequest) -> Result<Response, ChangeError> {
-        let refused = |why: &dyn ToString| ChangeError::NotWritten(why.to_string());
-        let (replicas, deadline) = (&self.0.replicas, Instant::now() + PATIENCE);
+        let rejected = |why: &dyn ToString| ChangeError::NotWritten(why.to_string());
+        let (replicas, deadline) = (&self.0.replicas, Instant::now() + WAIT_TIMEOUT);
         let writing = timeout_at(deadline, self.0.writing.lock()).await;
-        let _writing = writing.map_err(|_| refused(&"too many changes are waiting"))?;
-        let location = topic::locate(&self.0.metadata.load(), &self.0.config).map_err(|error| refused(&error))?;
+        let _writing = writing.map_err(|_| rejected(&"too many changes are waiting"))?;
+        let location = topic::locate(&self.0.metadata.load(), &self.0.config).map_err(|error| rejected(&error))?;
         let Location { at, leader_epoch, .. } =
-            location.ok_or_else(|| refused(&AppendError::UnknownTopicOrPartition))?;
+            location.ok_or_else(|| rejected(&AppendError::UnknownTopicOrPartition))?;
         // The replica knows of its epoch before the follower does, which would read from the last leader.
         let log = replicas
             .partition_state(at)
             .filter(|log| (log.role, log.leader_epoch) == (ReplicaRole::Leader, leader_epoch));
-        let log = log.ok_or_else(|| refused(&AppendError::NotLeaderOrFollower))?;
+        let log = log.ok_or_else(|| rejected(&AppendError::NotLeaderOrFollower))?;
         if log.high_watermark < log.log_end_offset {
             let earlier = replicas.committed(at, log.leader_epoch, log.log_end_offset - 1, deadline).await;
-            earlier.map_err(|error| refused(&format!("an earlier change is not committed: {error}")))?;
+            earlier.map_err(|error| rejected(&format!("an earlier change is not committed: {error}")))?;
         }
-        let registry = self.fresh().await.map_err(|error| refused(&error))?;
+        let registry = self.fresh().await.map_err(|error| rejected(&error))?;
         let threads = &self.0.threads.leading;
         let deciding =
             async { self.decide_on(threads, registry, caller, self.parse(threads, request).await?.into()).await };
         let decision = match deciding.await {
             Ok(Decision { records, response }) if records.is_empty() => return Ok(response),
             Ok(decision) => decision,
-            Err(refusal) => return Ok(refusal),
+            Err(rejection) => return Ok(rejection),
         };
         // The append fails in any other epoch, so no other broker has written since the decision.
         let origin = AppendOrigin::Coordinator(log.leader_epoch);
         let committed = match replicas.append(at, batch_of(&decision.records, replicas.wall_time()), Acks::All, origin)
         {
             Ok(appended) => {
-                replicas.committed(at, log.leader_epoch, appended.last_offset, Instant::now() + PATIENCE).await
+                replicas.committed(at, log.leader_epoch, appended.last_offset, Instant::now() + WAIT_TIMEOUT).await
             }
             Err(AppendError::Invalid { code: ErrorCode::PolicyViolation, message, .. }) => {
                 return Ok(Response::error(422, 42205, &message));
@@ -126,7 +126,7 @@ impl SchemaService {
                 return Ok(Response::error(500, 50001, &message));
             }
             Err(error @ AppendError::Storage) => Err(error),
-            Err(error) => return Err(refused(&error)),
+            Err(error) => return Err(rejected(&error)),
         };
         let verdict = if committed.is_ok() { "changed" } else { "may have changed" };
         crate::audit::write(&self.0.config.authorizer, caller, verdict, || {

@@ -10,8 +10,8 @@ mod follower;
 mod grpc;
 pub mod large;
 mod leader;
+mod permissions;
 mod rest;
-mod rights;
 mod topic;
 pub(crate) mod validation;
 
@@ -38,7 +38,7 @@ use crate::config::BrokerConfig;
 use crate::quotas::ClientQuotas;
 
 /// How long a caller waits for a leader. It covers an election after a killed node.
-const PATIENCE: Duration = Duration::from_secs(10);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failure, unless the metadata changes earlier.
 const RETRY: Duration = Duration::from_millis(200);
 
@@ -64,7 +64,7 @@ pub struct RegistryMetrics {
     /// Empty until it is loaded.
     pub copy: Arc<Registry>,
     /// How many HTTP requests got each status.
-    pub answers: BTreeMap<u16, u64>,
+    pub responses: BTreeMap<u16, u64>,
 }
 
 /// A broker's part in the schema registry. Cheap to clone.
@@ -88,7 +88,7 @@ struct Shared {
     /// Held from the decision on a request until its records are committed.
     writing: tokio::sync::Mutex<()>,
     threads: Threads,
-    answers: Mutex<BTreeMap<u16, u64>>,
+    responses: Mutex<BTreeMap<u16, u64>>,
 }
 
 /// Limits the threads for each kind of slow work, so that none waits for another kind.
@@ -124,7 +124,7 @@ impl SchemaService {
             link: Mutex::default(),
             writing: tokio::sync::Mutex::default(),
             threads: Threads { parsing: threads(2), listing: threads(2), leading: threads(1) },
-            answers: Mutex::default(),
+            responses: Mutex::default(),
         }))
     }
 
@@ -144,16 +144,16 @@ impl SchemaService {
     /// # Errors
     /// No leader has answered for some seconds, or the topic cannot hold a registry.
     pub async fn fresh(&self) -> Result<Arc<Registry>, Unavailable> {
-        self.fresh_within(PATIENCE).await
+        self.fresh_within(WAIT_TIMEOUT).await
     }
 
     /// Like [`fresh`](Self::fresh), but waits for only one more attempt if the last one has failed.
     pub(crate) async fn fresh_unless_failing(&self) -> Result<Arc<Registry>, Unavailable> {
         let is_failing = self.0.progress.borrow().failure.is_some();
-        self.fresh_within(if is_failing { 2 * RETRY } else { PATIENCE }).await
+        self.fresh_within(if is_failing { 2 * RETRY } else { WAIT_TIMEOUT }).await
     }
 
-    async fn fresh_within(&self, patience: Duration) -> Result<Arc<Registry>, Unavailable> {
+    async fn fresh_within(&self, max_wait: Duration) -> Result<Arc<Registry>, Unavailable> {
         self.follow();
         let mut question = 0;
         self.0.questions.send_modify(|count| {
@@ -162,17 +162,17 @@ impl SchemaService {
         });
         let mut progress = self.0.progress.subscribe();
         // After a timeout, too, the progress says how it ended.
-        drop(tokio::time::timeout(patience, progress.wait_for(|it| it.answered >= question)).await);
+        drop(tokio::time::timeout(max_wait, progress.wait_for(|it| it.responded >= question)).await);
         let progress = progress.borrow();
         match (&progress.failure, &progress.registry) {
-            (_, Some(registry)) if progress.answered >= question => Ok(registry.clone()),
+            (_, Some(registry)) if progress.responded >= question => Ok(registry.clone()),
             (Some(failure), _) => Err(failure.clone()),
             (None, _) => Err(Unavailable::Unreadable("its leader is slow, or it is still being loaded".to_owned())),
         }
     }
 
-    pub fn count_answer(&self, status: u16) {
-        *self.0.answers.lock().entry(status).or_default() += 1;
+    pub fn count_response(&self, status: u16) {
+        *self.0.responses.lock().entry(status).or_default() += 1;
     }
 
     /// `None` if this broker has not needed schemas yet.
@@ -181,13 +181,13 @@ impl SchemaService {
         self.0.following.is_completed().then(|| RegistryMetrics {
             is_available: progress.failure.is_none() && progress.registry.is_some(),
             copy: progress.registry.clone().unwrap_or_default(),
-            answers: self.0.answers.lock().clone(),
+            responses: self.0.responses.lock().clone(),
         })
     }
 
     /// A refusal is not logged.
     pub fn may_read(&self, caller: &Caller, subject: &Subject) -> bool {
-        let (operation, topic) = rights::needed(Right::Read, subject.as_str());
+        let (operation, topic) = permissions::needed(Right::Read, subject.as_str());
         let resource = raftsman_metadata::Resource::Topic(topic);
         self.0.config.authorizer.permits(&self.0.metadata.load(), caller, operation, resource)
     }

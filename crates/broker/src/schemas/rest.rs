@@ -12,9 +12,9 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::leader::ChangeError;
-use super::rights::{Rights, needed};
+use super::permissions::{Permissions, needed};
 use super::topic::{locate, new_topic, protector};
-use super::{PATIENCE, RETRY, SchemaService, Unavailable};
+use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 
 /// A larger body is not parsed on the caller's thread.
 const SMALL_BODY_BYTES: usize = 16 << 10;
@@ -49,7 +49,7 @@ impl From<Unavailable> for Response {
 impl SchemaService {
     /// Answers a request with the caller's rights. The future may be dropped at any point.
     pub async fn serve(&self, caller: &Caller, rest: RestRequest) -> Response {
-        self.try_serve(caller, &rest).await.unwrap_or_else(|refusal| refusal)
+        self.try_serve(caller, &rest).await.unwrap_or_else(|rejection| rejection)
     }
 
     /// Whether `_schemas` belongs to the built-in registry, and not to an external one.
@@ -110,7 +110,7 @@ impl SchemaService {
     async fn await_quota(&self, caller: &Caller, records: &[Record]) -> Result<(), Response> {
         let bytes =
             records.iter().map(|record| record.key.len() + record.value.as_ref().map_or(0, |it| it.len())).sum();
-        let admitted = self.0.quotas.admit_write(&caller.with_client_id(Some(CLIENT_ID)), bytes, PATIENCE);
+        let admitted = self.0.quotas.admit_write(&caller.with_client_id(Some(CLIENT_ID)), bytes, WAIT_TIMEOUT);
         let pause = admitted.map_err(|pause| {
             let (user, seconds) = (&caller.principal, pause.as_secs());
             Response::error(429, 429, &format!("{user} exceeds its producer_byte_rate: try again in {seconds} s"))
@@ -121,7 +121,7 @@ impl SchemaService {
 
     /// Has the leader decide, and follows a change of leaders.
     async fn write(&self, caller: &Caller, rest: &RestRequest) -> Result<Response, Response> {
-        let (deadline, mut images) = (Instant::now() + PATIENCE, self.0.metadata.subscribe());
+        let (deadline, mut images) = (Instant::now() + WAIT_TIMEOUT, self.0.metadata.subscribe());
         let mut may_be_written = false;
         loop {
             let location = locate(&images.borrow_and_update().clone(), &self.0.config);
@@ -177,8 +177,8 @@ impl SchemaService {
 
     fn decide(&self, registry: &Registry, caller: &Caller, request: &Request) -> Decision {
         let (authorizer, image) = (&self.0.config.authorizer, &self.0.metadata.load());
-        let rights = Rights { authorizer, image, caller, asked: request.right() };
-        decide(registry, request, &|right, subject| rights.allow(right, subject))
+        let permissions = Permissions { authorizer, image, caller, asked: request.right() };
+        decide(registry, request, &|right, subject| permissions.allow(right, subject))
             .within_memory(registry, self.0.config.memory.schemas)
     }
 }

@@ -22,12 +22,12 @@ use super::large;
 mod tests;
 
 /// The most schemas that a connection remembers, counted per topic.
-const KNOWN_MAX: usize = 4096;
-const SELECTOR_BYTES_MAX: usize = 16;
+const MAX_KNOWN: usize = 4096;
+const MAX_SELECTOR_BYTES: usize = 16;
 /// The time that one JSON value may take grows with its size.
-const JSON_BYTES_MAX: usize = 4 << 20;
+const MAX_JSON_BYTES: usize = 4 << 20;
 /// How long the check of one batch may take.
-pub const TIME_MAX: Duration = Duration::from_secs(5);
+pub const MAX_TIME: Duration = Duration::from_secs(5);
 
 /// A schema in the keys (0) or values (1) of a topic.
 type Use = (TopicId, usize, SubjectNameStrategy, SchemaId);
@@ -43,7 +43,7 @@ pub struct KnownSchemas {
 
 impl KnownSchemas {
     pub fn learn(&mut self, found: KnownSchemas) {
-        if self.revision == found.revision && self.uses.len() + found.uses.len() <= KNOWN_MAX {
+        if self.revision == found.revision && self.uses.len() + found.uses.len() <= MAX_KNOWN {
             self.uses.extend(found.uses);
         } else {
             *self = found;
@@ -56,7 +56,7 @@ impl KnownSchemas {
             return Some(&[]);
         }
         // No selector begins with another, so only the last one up to the payload can fit.
-        let beginning: Vec<u8> = framed.bytes().take(SELECTOR_BYTES_MAX).collect();
+        let beginning: Vec<u8> = framed.bytes().take(MAX_SELECTOR_BYTES).collect();
         let (_, selector) = self.uses.range((used, Vec::new())..=(used, beginning)).next_back()?;
         selects(selector, framed).then_some(selector.as_slice())
     }
@@ -166,11 +166,11 @@ pub enum Fault {
     #[error("does not match its schema {0}: {1}. Correct the record, or write it with the schema that it has")]
     Payload(SchemaId, InvalidPayload),
     #[error(
-        "has {0} bytes of JSON, and at most {JSON_BYTES_MAX} are checked. Write smaller records, or turn \
+        "has {0} bytes of JSON, and at most {MAX_JSON_BYTES} are checked. Write smaller records, or turn \
          schema.validation.payload off"
     )]
     JsonTooLarge(usize),
-    #[error("was not reached within the {TIME_MAX:?} that checking a batch may take. Retry, or write smaller batches")]
+    #[error("was not reached within the {MAX_TIME:?} that checking a batch may take. Retry, or write smaller batches")]
     TooSlow,
 }
 
@@ -227,7 +227,7 @@ impl<'a> FullCheck<'a> {
         let used = (self.topic.0, part as usize, strategy, framed.id);
         if self.found.selector(used, &framed).is_none()
             && let Some(selector) = self.check_subject(part, strategy, &framed)?
-            && self.found.uses.len() < KNOWN_MAX
+            && self.found.uses.len() < MAX_KNOWN
         {
             self.found.uses.insert((used, selector));
         }
@@ -236,7 +236,7 @@ impl<'a> FullCheck<'a> {
         }
         let (schema, payload) = (self.schema(part, strategy, framed.id)?, framed.payload());
         let (is_json, checks_formats) = (matches!(*schema, Schema::Json(_)), self.rules.checks_formats);
-        if is_json && payload.len() > JSON_BYTES_MAX {
+        if is_json && payload.len() > MAX_JSON_BYTES {
             return Err(Fault::JsonTooLarge(payload.len()));
         }
         let check = move |payload: &[u8]| match &*schema {
@@ -263,7 +263,7 @@ impl<'a> FullCheck<'a> {
         if strategy != SubjectNameStrategy::TopicName {
             let (schema, payload) = (self.schema(part, strategy, framed.id)?, framed.payload());
             name = Some(schema.record_name(&payload).ok_or(Fault::Unnamed(framed.id))?);
-            let mut beginnings = (0..=payload.len().min(SELECTOR_BYTES_MAX)).map(|length| &payload[..length]);
+            let mut beginnings = (0..=payload.len().min(MAX_SELECTOR_BYTES)).map(|length| &payload[..length]);
             selector = beginnings.find(|beginning| schema.record_name(beginning).is_some()).map(<[u8]>::to_vec);
         }
         match self.registry.is_registered(framed.id, &self.subject(part, strategy, name)) {

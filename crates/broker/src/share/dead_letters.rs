@@ -161,9 +161,9 @@ impl DeadLetterTopics {
         let topic = TopicProduceData { name: to.name.clone(), partition_data: vec![data], ..Default::default() };
         let timeout_ms = i32::try_from(TIMEOUT.as_millis()).unwrap_or(i32::MAX);
         let request = ProduceRequest { transactional_id: None, acks: -1, timeout_ms, topic_data: vec![topic] };
-        let answer = self.peers.ask(to.leader, &request, PRODUCE_VERSION, TIMEOUT * 2).await;
-        let answer = answer.map_err(|error| DeadLetterError::ForNow(error.to_string()))?;
-        let written = answer.responses.iter().flat_map(|topic| &topic.partition_responses).next();
+        let response = self.peers.ask(to.leader, &request, PRODUCE_VERSION, TIMEOUT * 2).await;
+        let response = response.map_err(|error| DeadLetterError::ForNow(error.to_string()))?;
+        let written = response.responses.iter().flat_map(|topic| &topic.partition_responses).next();
         match written.map(|written| ErrorCode::from_code(written.error_code)) {
             Some(ErrorCode::None) => Ok(()),
             Some(error) if error.is_retriable() => {
@@ -279,7 +279,7 @@ impl Driver {
             }
             Err(FetchError::OffsetOutOfRange { .. }) => return Ok((Vec::new(), letters.last)),
             // A retry would not help. The letter still names the record's position.
-            Err(FetchError::Damaged) => return Ok((Vec::new(), letters.first)),
+            Err(FetchError::Corrupt) => return Ok((Vec::new(), letters.first)),
             Err(error) => return Err(DeadLetterError::ForNow(format!("reading records: {}", error.error_code()))),
         };
         let end = if fetched.next_offset > letters.first { fetched.next_offset - 1 } else { letters.last };

@@ -18,7 +18,7 @@ const TRIES: usize = 10;
 const FIRST_READ: usize = 16 * 1024;
 /// A read has at most this many times the bytes of all reads before it, in case the first records
 /// were unusually large.
-const GROWTH_MAX: usize = 8;
+const MAX_GROWTH: usize = 8;
 
 #[cfg(test)]
 thread_local! {
@@ -33,7 +33,7 @@ pub(crate) struct AcquiredBatches {
     pub records: Vec<Bytes>,
     pub acquired: Vec<Acquired>,
     /// Whether the partition's next batch did not fit into the answer.
-    pub is_answer_full: bool,
+    pub is_response_full: bool,
 }
 
 impl AcquiredBatches {
@@ -97,9 +97,9 @@ impl Reading {
             return None;
         }
         let estimate = self.bytes.div_ceil(self.seen.max(1)).saturating_mul(self.wanted - self.seen);
-        let step = estimate.min(self.bytes.saturating_mul(GROWTH_MAX)) + FIRST_READ;
-        let room = self.max_bytes.saturating_sub(self.bytes);
-        Some((step.min(room), step < room || self.takes_any_size()))
+        let step = estimate.min(self.bytes.saturating_mul(MAX_GROWTH)) + FIRST_READ;
+        let space = self.max_bytes.saturating_sub(self.bytes);
+        Some((step.min(space), step < space || self.takes_any_size()))
     }
 
     fn takes_any_size(&self) -> bool {
@@ -163,15 +163,15 @@ impl Driver {
                 machine.trim(reading.log_start);
                 machine.acquire(now, &terms.limits, wish, from, &reading.found)
             });
-            let is_answer_full = reading.stop == Some(Stop::Full);
+            let is_response_full = reading.stop == Some(Stop::Full);
             if !acquired.is_empty() {
                 let records = with_any(reading.batches, &acquired);
-                return Ok((AcquiredBatches { records, acquired, is_answer_full }, Some(Duration::ZERO)));
+                return Ok((AcquiredBatches { records, acquired, is_response_full }, Some(Duration::ZERO)));
             }
             if reading.found.is_empty() && from >= reading.log_start {
                 let look_again =
                     if reading.stop == Some(Stop::End) { until_a_lock_expires } else { Some(Duration::ZERO) };
-                return Ok((AcquiredBatches { is_answer_full, ..AcquiredBatches::default() }, look_again));
+                return Ok((AcquiredBatches { is_response_full, ..AcquiredBatches::default() }, look_again));
             }
         }
         Ok((AcquiredBatches::default(), Some(Duration::ZERO)))
@@ -210,7 +210,7 @@ impl Driver {
                     (reading.log_start, reading.stop) = (start, Some(Stop::Unreadable));
                 }
                 // The records before a damaged batch are delivered. A later fetch reports the error.
-                Err(FetchError::Damaged | FetchError::Repairing | FetchError::Bucket) if !reading.found.is_empty() => {
+                Err(FetchError::Corrupt | FetchError::Repairing | FetchError::Bucket) if !reading.found.is_empty() => {
                     reading.stop = Some(Stop::Unreadable)
                 }
                 Err(error) => return Err(error.error_code()),
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_batch_of_an_answer_may_exceed_its_bytes() {
+    fn only_the_first_batch_of_a_response_may_exceed_its_bytes() {
         assert_eq!(read(500, 35_000, false).0, 30);
         assert_eq!(read(500, 100, true).0, 10);
         assert_eq!(read(500, 100, false).0, 0);

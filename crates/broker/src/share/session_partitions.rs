@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::ShareGroupSettings;
 
 /// The most partitions in one session.
-const PARTITIONS_MAX: usize = 100_000;
+const MAX_PARTITIONS: usize = 100_000;
 
 /// The partitions that a member fetches from. A fetch reads only those that are *due*, in turn.
 ///
@@ -40,7 +40,7 @@ impl SessionPartitions {
 
     /// Adds a partition. Returns false if the session has it already, or is full.
     pub fn add(&mut self, at: TopicIdPartition) -> bool {
-        if self.numbers.contains_key(&at) || self.entries.len() >= PARTITIONS_MAX {
+        if self.numbers.contains_key(&at) || self.entries.len() >= MAX_PARTITIONS {
             return false;
         }
         while self.entries.contains_key(&self.last_number) {

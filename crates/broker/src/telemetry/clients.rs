@@ -14,15 +14,15 @@ use raftsman_types::{ErrorCode, Uuid};
 use super::otlp::{Point, decode};
 
 /// Kafka's `telemetry.max.bytes`.
-pub const REPORT_BYTES_MAX: usize = 1 << 20;
+pub const MAX_REPORT_BYTES: usize = 1 << 20;
 /// How often a client asks for its subscription while no metrics are wanted of it.
 const UNWANTED_INTERVAL: Duration = Duration::from_secs(300);
 /// The maximum number of clients whose reports are kept. The longest silent ones are dropped first.
-const CLIENTS_MAX: usize = 1_000;
+const MAX_CLIENTS: usize = 1_000;
 /// Values that are kept of one client.
-const POINTS_MAX: usize = 1_000;
+const MAX_POINTS: usize = 1_000;
 /// A client that has missed so many reports is gone.
-const MISSED_MAX: u32 = 3;
+const MAX_MISSED: u32 = 3;
 
 /// A client as subscriptions see it.
 #[derive(Debug, Clone)]
@@ -125,14 +125,14 @@ impl ClientMetrics {
         if subscription_id != wanted.id {
             return Err(ErrorCode::UnknownSubscriptionId);
         }
-        if report.len() > REPORT_BYTES_MAX {
+        if report.len() > MAX_REPORT_BYTES {
             return Err(ErrorCode::TelemetryTooLarge);
         }
         let codec = u8::try_from(compression).ok().and_then(Compression::from_id);
         let codec = codec.ok_or(ErrorCode::UnsupportedCompressionType)?;
         // Numbers compress well, but one mebibyte of them is enough for any client.
-        let plain = decompress(codec, report, 8 * REPORT_BYTES_MAX).map_err(|_| ErrorCode::InvalidRecord)?;
-        let points = decode(plain, POINTS_MAX).map_err(|_| ErrorCode::InvalidRecord)?;
+        let plain = decompress(codec, report, 8 * MAX_REPORT_BYTES).map_err(|_| ErrorCode::InvalidRecord)?;
+        let points = decode(plain, MAX_POINTS).map_err(|_| ErrorCode::InvalidRecord)?;
         if is_last {
             self.clients.lock().remove(&client.instance_id);
         } else {
@@ -144,15 +144,15 @@ impl ClientMetrics {
     fn keep(&self, client: &ReportingClient, interval: Duration, points: Vec<Point>) {
         let now = Instant::now();
         let mut clients = self.clients.lock();
-        if clients.len() >= CLIENTS_MAX && !clients.contains_key(&client.instance_id) {
+        if clients.len() >= MAX_CLIENTS && !clients.contains_key(&client.instance_id) {
             clients.retain(|_, reported| reported.until > now);
             let oldest = clients.iter().min_by_key(|(_, reported)| reported.at).map(|(id, _)| *id);
-            if let Some(oldest) = oldest.filter(|_| clients.len() >= CLIENTS_MAX) {
+            if let Some(oldest) = oldest.filter(|_| clients.len() >= MAX_CLIENTS) {
                 clients.remove(&oldest);
             }
         }
         let reports = Reports { client_id: client.client_id.clone(), points: points.into() };
-        clients.insert(client.instance_id, Reported { reports, at: now, until: now + interval * MISSED_MAX });
+        clients.insert(client.instance_id, Reported { reports, at: now, until: now + interval * MAX_MISSED });
     }
 
     /// What clients that still run have sent last, by instance.

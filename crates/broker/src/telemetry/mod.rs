@@ -6,5 +6,5 @@
 mod clients;
 mod otlp;
 
-pub use clients::{ClientMetrics, REPORT_BYTES_MAX, ReportingClient, Reports, Subscription};
+pub use clients::{ClientMetrics, MAX_REPORT_BYTES, ReportingClient, Reports, Subscription};
 pub use otlp::Point;

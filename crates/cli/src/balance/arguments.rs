@@ -103,12 +103,12 @@ mod tests {
         assert_eq!(none.connection().bootstrap_server().unwrap(), USUAL_SERVER);
         let execute = BalanceArguments { execute: true, throttle: Some(5), ..none.clone() };
         assert_eq!(execute.action().unwrap(), Action::Execute);
-        for refused in [
+        for rejected in [
             BalanceArguments { json: true, ..execute },
             BalanceArguments { throttle: Some(5), ..none.clone() },
             BalanceArguments { cancel: true, drain: vec![3], ..none },
         ] {
-            assert!(refused.action().is_err(), "{refused:?}");
+            assert!(rejected.action().is_err(), "{rejected:?}");
         }
         assert_eq!(broker_id(" 3 "), Ok(3));
         assert!(broker_id("-1").is_err());

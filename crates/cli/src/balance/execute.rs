@@ -11,7 +11,7 @@ use raftsman_types::{BrokerId, TopicPartition, listed};
 use super::BalanceArguments;
 use super::drain;
 use super::interrupt::{INTERRUPTED, Interrupt};
-use super::limits::{self, LOOK_EVERY, PATIENCE};
+use super::limits::{self, LOOK_EVERY, WAIT_TIMEOUT};
 use super::progress::Progress;
 use super::survey::ClusterSnapshot;
 use super::tables;
@@ -52,7 +52,7 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
         }
         if run.moved == 0 {
             limits::remove(client).await?;
-            return Err(Failure::Said("Nothing could be moved.".to_owned()));
+            return Err(Failure::Message("Nothing could be moved.".to_owned()));
         }
         // The next broker that is asked may know of the last move a little later.
         interrupt.pause(LOOK_EVERY).await;
@@ -120,7 +120,7 @@ pub async fn cancel(client: &Client, servers: &str) -> Result<ExitCode, Failure>
     let left = take_back(client, &moving).await?;
     say!("{} cancelled.", count(moving.len() - left, "move"));
     if left > 0 {
-        return Err(Failure::Said(format!(
+        return Err(Failure::Message(format!(
             "{} cannot be cancelled and continue with their throttles.",
             count(left, "move")
         )));
@@ -238,12 +238,12 @@ impl<'a> PlanExecution<'a> {
     }
 
     async fn carry_out(&mut self, interrupt: &mut Interrupt) -> Result<(), Failure> {
-        let mut answered = Instant::now();
+        let mut responded = Instant::now();
         loop {
             match self.step().await {
-                Ok(()) => answered = Instant::now(),
+                Ok(()) => responded = Instant::now(),
                 // A broker that restarts takes a while to be replaced.
-                Err(Failure::Client(error)) if error.is_retriable() && answered.elapsed() < PATIENCE => {}
+                Err(Failure::Client(error)) if error.is_retriable() && responded.elapsed() < WAIT_TIMEOUT => {}
                 Err(error) => return Err(error),
             }
             if self.under_way.is_empty() && self.waiting.is_empty() {
@@ -335,8 +335,10 @@ impl<'a> PlanExecution<'a> {
             let found = metadata.partition(&at.topic, at.partition);
             let is_leaderless = found.is_some_and(|partition| partition.leader.is_none());
             state.leaderless = is_leaderless.then(|| state.leaderless.unwrap_or_else(Instant::now));
-            if state.leaderless.is_some_and(|since| since.elapsed() > PATIENCE) {
-                return Err(Failure::Said(format!("{at} has had no leader for {PATIENCE:?}, so it cannot be copied.")));
+            if state.leaderless.is_some_and(|since| since.elapsed() > WAIT_TIMEOUT) {
+                return Err(Failure::Message(format!(
+                    "{at} has had no leader for {WAIT_TIMEOUT:?}, so it cannot be copied."
+                )));
             }
         }
         Ok(())

@@ -12,7 +12,7 @@ use raftsman_types::ErrorCode;
 /// How often the cluster is asked which moves are over.
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How long a cluster that does not answer is asked again.
-pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Topics whose settings are asked for at once.
 const TOPICS_AT_ONCE: usize = 200;
@@ -49,7 +49,7 @@ async fn alter(client: &Client, resource: &ConfigResource, changes: &[ConfigChan
     loop {
         match client.alter_configs(resource, changes).await {
             Err(ClientError::Server { code: ErrorCode::RequestTimedOut | ErrorCode::NotController, .. })
-                if began.elapsed() < PATIENCE =>
+                if began.elapsed() < WAIT_TIMEOUT =>
             {
                 tokio::time::sleep(LOOK_EVERY).await;
             }

@@ -37,7 +37,7 @@ pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
             let planned = survey.plan();
             if planned.moves.is_empty() {
                 // Kafka's tool refuses an empty list, and a file without one would only puzzle.
-                return Err(Failure::Said("Nothing has to move, so there is no file to write.".to_owned()));
+                return Err(Failure::Message("Nothing has to move, so there is no file to write.".to_owned()));
             }
             say!("{}", to_json(&survey.reassignment(&planned), &BTreeMap::new()));
             Ok(ExitCode::SUCCESS)

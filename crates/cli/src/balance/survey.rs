@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::future::join_all;
-use raftsman_balancer::{Broker, BrokerAvailability, Cluster, MOST_BYTES, Partition, Plan, Space, add_replicas, plan};
+use raftsman_balancer::{Broker, BrokerAvailability, Cluster, MAX_BYTES, Partition, Plan, Space, add_replicas, plan};
 use raftsman_client::{
     Client, ClientError, ConfigResource, Disk, Metadata, Reassignment, RegisteredBroker, ResourceKind,
 };
@@ -48,8 +48,8 @@ impl ClusterSnapshot {
         let live: Vec<i32> = metadata.brokers.keys().copied().collect();
         let asked = join_all(live.iter().map(|id| client.disks(*id))).await;
         let mut disks = BTreeMap::new();
-        for (id, answer) in live.iter().zip(asked) {
-            match answer {
+        for (id, response) in live.iter().zip(asked) {
+            match response {
                 Ok(found) => drop(disks.insert(*id, found)),
                 Err(error) => complain!(
                     "WARN cannot describe the log directories of broker {id}, so it receives no replicas: {error}"
@@ -70,11 +70,11 @@ impl ClusterSnapshot {
     fn partitions_below(&self, factor: usize, topics: &[String]) -> Result<Vec<usize>, Failure> {
         if factor > self.cluster.brokers.len() {
             let brokers = count(self.cluster.brokers.len(), "broker");
-            return Err(Failure::Said(format!("--min-replication-factor {factor}: the cluster has only {brokers}")));
+            return Err(Failure::Message(format!("--min-replication-factor {factor}: the cluster has only {brokers}")));
         }
         let topics: BTreeSet<&str> = topics.iter().map(|topic| topic.trim()).collect();
         if let Some(unknown) = topics.iter().find(|topic| self.partitions.iter().all(|at| *at.topic != ***topic)) {
-            return Err(Failure::Said(format!("--only-topics: there is no topic {unknown:?}")));
+            return Err(Failure::Message(format!("--only-topics: there is no topic {unknown:?}")));
         }
         let selected =
             (0..self.partitions.len()).filter(|at| topics.is_empty() || topics.contains(&*self.partitions[*at].topic));
@@ -138,7 +138,7 @@ fn survey(
     let mut sizes: BTreeMap<&TopicPartition, u64> = BTreeMap::new();
     for (at, bytes) in disks.values().flatten().flat_map(|disk| &disk.replicas) {
         let size = sizes.entry(at).or_default();
-        *size = (*size).max(*bytes).min(MOST_BYTES);
+        *size = (*size).max(*bytes).min(MAX_BYTES);
     }
     let targets: BTreeMap<&TopicPartition, Vec<i32>> = moving.iter().map(|moved| (&moved.at, target(moved))).collect();
     let mut found = ClusterSnapshot {
@@ -165,7 +165,7 @@ fn survey(
         held.map(|id| id.0).chain(registered_ids).chain(metadata.brokers.keys().copied()).collect();
     if let Some(unknown) = leaving.iter().find(|id| !ids.contains(id)) {
         let known = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        return Err(Failure::Said(format!("--drain: there is no broker {unknown}; there are {known}")));
+        return Err(Failure::Message(format!("--drain: there is no broker {unknown}; there are {known}")));
     }
     for id in ids {
         let registration = registered.iter().find(|broker| broker.node_id == id);
@@ -184,7 +184,9 @@ fn survey(
     }
     found.moving = moving;
     if !found.cluster.brokers.iter().any(|broker| broker.availability == BrokerAvailability::Present) {
-        return Err(Failure::Said("No broker could take a replica: all are draining, offline or cordoned.".to_owned()));
+        return Err(Failure::Message(
+            "No broker could take a replica: all are draining, offline or cordoned.".to_owned(),
+        ));
     }
     Ok(found)
 }
@@ -202,7 +204,7 @@ fn space(disks: &[Disk]) -> Option<Space> {
 }
 
 fn capacity(disks: &[Disk], max_usage: u64) -> Option<u64> {
-    let held = disks.iter().flat_map(|disk| &disk.replicas).map(|(_, bytes)| (*bytes).min(MOST_BYTES)).sum();
+    let held = disks.iter().flat_map(|disk| &disk.replicas).map(|(_, bytes)| (*bytes).min(MAX_BYTES)).sum();
     Some(space(disks)?.capacity(held, max_usage))
 }
 
@@ -281,12 +283,12 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_refused() {
+    fn what_cannot_be_is_rejected() {
         let metadata = metadata(&[1], &[&[1]]);
         let disks: BTreeMap<i32, Vec<Disk>> = [(1, vec![disk(&[], 900)])].into();
-        let refused =
+        let rejected =
             |leaving: &[i32]| survey(&metadata, &[], Vec::new(), &disks, (95, leaving)).unwrap_err().to_string();
-        assert!(refused(&[7]).contains("no broker 7; there are 1"), "{}", refused(&[7]));
-        assert!(refused(&[1]).contains("No broker could take"), "{}", refused(&[1]));
+        assert!(rejected(&[7]).contains("no broker 7; there are 1"), "{}", rejected(&[7]));
+        assert!(rejected(&[1]).contains("No broker could take"), "{}", rejected(&[1]));
     }
 }

@@ -12,7 +12,7 @@ use super::survey::ClusterSnapshot;
 use crate::units::size;
 
 /// More moves than this are counted, not listed.
-const MOST_ROWS: usize = 20;
+const MAX_ROWS: usize = 20;
 
 /// Prints what would move, and what that changes.
 pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
@@ -28,8 +28,8 @@ pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
     } else {
         say!("");
         moves(survey, &plan.moves).print();
-        if plan.moves.len() > MOST_ROWS {
-            say!("... and {} more; --json lists all", plan.moves.len() - MOST_ROWS);
+        if plan.moves.len() > MAX_ROWS {
+            say!("... and {} more; --json lists all", plan.moves.len() - MAX_ROWS);
         }
         say!("\n{}", summary(survey, plan));
     }
@@ -37,11 +37,11 @@ pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
         let allowed = survey.max_disk_usage;
         say!("Broker {broker} gets nothing: its disks are {used}% full, and --max-disk-usage is {allowed}%.");
     }
-    for (at, broker) in plan.stuck.iter().take(MOST_ROWS) {
+    for (at, broker) in plan.stuck.iter().take(MAX_ROWS) {
         say!("{} has to stay on broker {broker}: no other broker can take it.", survey.partitions[*at]);
     }
-    if plan.stuck.len() > MOST_ROWS {
-        say!("... and {} more", plan.stuck.len() - MOST_ROWS);
+    if plan.stuck.len() > MAX_ROWS {
+        say!("... and {} more", plan.stuck.len() - MAX_ROWS);
     }
 }
 
@@ -133,7 +133,7 @@ fn change(before: String, after: String) -> String {
 fn moves(survey: &ClusterSnapshot, moves: &[Move]) -> Table {
     let mut table =
         Table::new(TableStyle::Blanks, &[("PARTITION", 0), ("FROM", 0), ("TO", 0), ("SIZE", 0), ("WHY", 0)]);
-    for moved in moves.iter().take(MOST_ROWS) {
+    for moved in moves.iter().take(MAX_ROWS) {
         let (left, came) = changes(survey, moved);
         let partition = &survey.cluster.partitions[moved.partition];
         let (from, to, bytes) = match moved.reason {

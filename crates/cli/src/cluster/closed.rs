@@ -15,13 +15,13 @@ use crate::secure::{self, JAVA_CLIENT, NODE_KEYSTORE};
 const TO_BROKER_PORTS: u16 = 20;
 
 /// Where a secured cluster has its certificates and properties.
-pub fn folder(directory: &Path) -> PathBuf {
+pub fn security_directory(directory: &Path) -> PathBuf {
     directory.join("secure")
 }
 
 /// Rejects switching `--secure` off, or on for a cluster without an administrator in its metadata.
 pub fn check_kind(directory: &Path, is_secure: bool) -> Result<(), String> {
-    let (kind, how) = match (folder(directory).is_dir(), is_secure) {
+    let (kind, how) = match (security_directory(directory).is_dir(), is_secure) {
         (true, false) => ("a secured", "with"),
         (false, true) if directory.join("node-1").is_dir() => ("an unsecured", "without"),
         _ => return Ok(()),
@@ -49,8 +49,8 @@ pub fn add_listeners(layouts: &mut [NodeLayout]) {
 
 /// Writes the files at the first start. Returns how the administrator connects.
 pub fn prepare(directory: &Path, layouts: &mut [NodeLayout], port: u16) -> Result<Security, String> {
-    let folder = folder(directory);
-    let properties = secure::prepare_local(&folder, port)?;
+    let security = security_directory(directory);
+    let properties = secure::prepare_local(&security, port)?;
     // The file of an earlier version gives the schema registry and the HTTP proxy no key.
     let keys = ["registry", "proxy"].map(|name| node::SSL_KEYSTORE_LOCATION.of_listener(name).to_string());
     let keystore = properties.with_file_name(NODE_KEYSTORE).display().to_string();
@@ -58,7 +58,8 @@ pub fn prepare(directory: &Path, layouts: &mut [NodeLayout], port: u16) -> Resul
         layout.properties = Some(properties.clone());
         layout.settings.splice(..0, keys.clone().map(|key| (key, keystore.clone())));
     }
-    let options = ClientProperties::read(Some(&folder.join(JAVA_CLIENT)), &[]).and_then(|file| file.client_options(""));
+    let options =
+        ClientProperties::read(Some(&security.join(JAVA_CLIENT)), &[]).and_then(|file| file.client_options(""));
     options.map(|options| options.security).map_err(|error| error.to_string())
 }
 
@@ -69,13 +70,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_stays_open_or_closed() {
+    fn a_directory_stays_open_or_closed() {
         let directory = tempfile::tempdir().unwrap();
         let starts = || [false, true].map(|is_secure| check_kind(directory.path(), is_secure).is_ok());
         assert_eq!(starts(), [true, true]);
         create_dir(directory.path().join("node-1")).unwrap();
         assert_eq!(starts(), [true, false]);
-        create_dir(folder(directory.path())).unwrap();
+        create_dir(security_directory(directory.path())).unwrap();
         assert_eq!(starts(), [false, true]);
     }
 }

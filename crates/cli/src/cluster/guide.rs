@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::supervisor::RESTART_AFTER;
-use crate::secure::{ADMIN, AUTHORITY_CERTIFICATE, JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
+use crate::secure::{ADMIN, CA_CERTIFICATE, JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
 
 /// One node, as the user sees it.
 #[derive(Debug)]
@@ -51,19 +51,17 @@ pub fn text(
     }
     text.push_str(&rest_apis(nodes, secure.is_some()));
     let bootstrap = nodes.iter().map(|node| node.address.as_str()).collect::<Vec<_>>().join(",");
-    let (login, others) = match secure {
-        Some(folder) => {
-            (format!(" --command-config {}", folder.join(JAVA_CLIENT).display()), other_clients(folder, &bootstrap))
-        }
+    let (auth, others) = match secure {
+        Some(dir) => (format!(" --command-config {}", dir.join(JAVA_CLIENT).display()), other_clients(dir, &bootstrap)),
         None => (String::new(), "Any Kafka client works as well.".to_owned()),
     };
-    let topics = format!("{program} kafka-topics --bootstrap-server {bootstrap}{login}");
+    let topics = format!("{program} kafka-topics --bootstrap-server {bootstrap}{auth}");
     let _ = write!(
         text,
         "\nIn another terminal:\n  \
          {topics} --create --topic orders --partitions 6\n  \
-         seq 1000 | {program} kafka-console-producer --bootstrap-server {bootstrap}{login} --topic orders\n  \
-         {program} kafka-console-consumer --bootstrap-server {bootstrap}{login} --topic orders --from-beginning\n\
+         seq 1000 | {program} kafka-console-producer --bootstrap-server {bootstrap}{auth} --topic orders\n  \
+         {program} kafka-console-consumer --bootstrap-server {bootstrap}{auth} --topic orders --from-beginning\n\
          {others}\n"
     );
     if let Some(node) = nodes.last().filter(|_| nodes.len() >= 3)
@@ -100,21 +98,21 @@ fn rest_apis(nodes: &[NodeSummary], is_secure: bool) -> String {
 }
 
 fn browser(address: &str, secure: Option<&Path>) -> String {
-    let Some(folder) = secure else { return format!("http://{address}") };
+    let Some(directory) = secure else { return format!("http://{address}") };
     format!(
         "https://{address}\nThe browser warns unless it trusts {}. Log in as {ADMIN}; the password is in {}.",
-        folder.join(AUTHORITY_CERTIFICATE).display(),
-        folder.join(PASSWORD).display()
+        directory.join(CA_CERTIFICATE).display(),
+        directory.join(PASSWORD).display()
     )
 }
 
-fn other_clients(folder: &Path, bootstrap: &str) -> String {
+fn other_clients(directory: &Path, bootstrap: &str) -> String {
     format!(
         "  kcat -F {} -b {bootstrap} -C -t orders\n\
          The cluster is secured: a client needs TLS, SCRAM-SHA-512 authentication, and ACLs.\n\
          These files authenticate as the super user {ADMIN}.\n\
          Create more users with kafka-configs, and grant them permissions with kafka-acls.",
-        folder.join(LIBRDKAFKA_CLIENT).display()
+        directory.join(LIBRDKAFKA_CLIENT).display()
     )
 }
 

@@ -182,7 +182,7 @@ async fn run_nodes(
         })
         .collect();
     let console = nodes.iter().find_map(|node| node.layout().console());
-    let secure = arguments.secure.then(|| closed::folder(&arguments.dir));
+    let secure = arguments.secure.then(|| closed::security_directory(&arguments.dir));
     let (took, secure) = (started.elapsed(), secure.as_deref());
     say!("{}", guide::text(&program(), &shown, controller, console, took, &arguments.dir, secure));
     supervisor::supervise(nodes, end).await.map_err(|error| format!("supervising the nodes: {error}"))?;
@@ -333,14 +333,14 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_with_another_number_of_nodes_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        assert_eq!(check_directory(folder.path(), 3), Ok(()));
+    fn a_directory_with_another_number_of_nodes_is_rejected() {
+        let directory = tempfile::tempdir().unwrap();
+        assert_eq!(check_directory(directory.path(), 3), Ok(()));
         for id in 1..=3 {
-            std::fs::create_dir(folder.path().join(format!("node-{id}"))).unwrap();
+            std::fs::create_dir(directory.path().join(format!("node-{id}"))).unwrap();
         }
-        assert_eq!(check_directory(folder.path(), 3), Ok(()));
-        let error = check_directory(folder.path(), 5).unwrap_err();
+        assert_eq!(check_directory(directory.path(), 3), Ok(()));
+        let error = check_directory(directory.path(), 5).unwrap_err();
         assert!(error.contains("cluster of 3 nodes") && error.contains("--nodes 3"), "{error}");
         assert!(check_directory(Path::new("a,b"), 3).is_err());
     }

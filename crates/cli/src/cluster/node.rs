@@ -180,8 +180,8 @@ mod tests {
 
     #[test]
     fn the_last_line_is_of_this_start_only() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("raftsman.log");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("raftsman.log");
         std::fs::write(&path, "an old line\n").unwrap();
         assert_eq!(last_line(&path, 12).unwrap(), None);
         std::fs::write(&path, "an old line\nfirst\nport 9092 is in use\n\n").unwrap();
@@ -193,12 +193,12 @@ mod tests {
 
     #[test]
     fn a_long_log_is_put_aside() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("raftsman.log");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("raftsman.log");
         std::fs::write(&path, "short\n").unwrap();
         assert_eq!(open_log(&path).unwrap().1, 6);
         File::create(&path).unwrap().set_len(LOG_BYTES + 1).unwrap();
         assert_eq!(open_log(&path).unwrap().1, 0);
-        assert!(folder.path().join("raftsman.log.1").exists());
+        assert!(directory.path().join("raftsman.log.1").exists());
     }
 }

@@ -20,13 +20,13 @@ pub async fn ask_each(addresses: &[SocketAddr], security: &Security) -> Vec<(Soc
 /// # Errors
 /// None in practice: the address is well formed.
 pub fn client_of(address: SocketAddr, security: &Security) -> Result<Client, ClientError> {
-    let patience = Duration::from_secs(2);
+    let max_wait = Duration::from_secs(2);
     let options = ClientOptions {
         client_id: "raftsman-cluster".to_owned(),
         security: security.clone(),
-        connect_timeout: patience,
-        request_timeout: patience,
-        api_timeout: patience,
+        connect_timeout: max_wait,
+        request_timeout: max_wait,
+        api_timeout: max_wait,
         ..ClientOptions::default()
     };
     Client::unconnected(&address.to_string(), options)

@@ -121,8 +121,8 @@ async fn play(plan: DemoOptions) -> Result<Ending, String> {
             Ok(Ending::Good)
         }
         Some(Ok(report)) => {
-            let folder = scratch.keep().display();
-            screen.say(&format!("{}\nThe data and logs of the nodes are left in {folder}.", report.text()));
+            let directory = scratch.keep().display();
+            screen.say(&format!("{}\nThe data and logs of the nodes are left in {directory}.", report.text()));
             Ok(Ending::Bad)
         }
         Some(Err(error)) => {

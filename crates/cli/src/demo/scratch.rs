@@ -11,7 +11,7 @@ use crate::cluster::NodeLocation;
 /// A folder for the data of one demo, removed in the end unless it is worth looking at.
 #[derive(Debug)]
 pub struct Scratch {
-    folder: PathBuf,
+    directory: PathBuf,
     is_kept: bool,
 }
 
@@ -21,16 +21,16 @@ impl Scratch {
     /// # Errors
     /// It cannot be made.
     pub fn make() -> io::Result<Scratch> {
-        let folder = std::env::temp_dir().join(format!("raftsman-demo-{}-{:08x}", std::process::id(), moment()));
-        std::fs::create_dir(&folder)
-            .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", folder.display())))?;
-        Ok(Scratch { folder, is_kept: false })
+        let directory = std::env::temp_dir().join(format!("raftsman-demo-{}-{:08x}", std::process::id(), moment()));
+        std::fs::create_dir(&directory)
+            .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", directory.display())))?;
+        Ok(Scratch { directory, is_kept: false })
     }
 
     /// Leaves the folder there, and says where that is.
     pub fn keep(&mut self) -> &PathBuf {
         self.is_kept = true;
-        &self.folder
+        &self.directory
     }
 
     /// Locations for nodes. Each gets its own loopback address, so that no other process takes a
@@ -54,7 +54,7 @@ impl Scratch {
                     console: None,
                     registry: None,
                     proxy: None,
-                    directory: self.folder.join(format!("node-{node}")),
+                    directory: self.directory.join(format!("node-{node}")),
                 })
             })
             .collect()
@@ -64,9 +64,9 @@ impl Scratch {
 impl Drop for Scratch {
     fn drop(&mut self) {
         if !self.is_kept
-            && let Err(error) = std::fs::remove_dir_all(&self.folder)
+            && let Err(error) = std::fs::remove_dir_all(&self.directory)
         {
-            complain!("raftsman demo: {} cannot be removed: {error}", self.folder.display());
+            complain!("raftsman demo: {} cannot be removed: {error}", self.directory.display());
         }
     }
 }
@@ -90,18 +90,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_folder_goes_unless_it_is_kept() {
+    fn the_directory_goes_unless_it_is_kept() {
         let mut kept = Scratch::make().unwrap();
-        let folder = kept.keep().clone();
+        let directory = kept.keep().clone();
         drop(kept);
-        assert!(folder.is_dir());
-        std::fs::remove_dir(&folder).unwrap();
+        assert!(directory.is_dir());
+        std::fs::remove_dir(&directory).unwrap();
 
         let scratch = Scratch::make().unwrap();
-        let folder = scratch.folder.clone();
-        std::fs::write(folder.join("a-file"), "x").unwrap();
+        let directory = scratch.directory.clone();
+        std::fs::write(directory.join("a-file"), "x").unwrap();
         drop(scratch);
-        assert!(!folder.exists());
+        assert!(!directory.exists());
     }
 
     #[test]

@@ -21,7 +21,7 @@ use crate::cluster::{Node, ask_each, bootstrap_servers, check_alive, client_of, 
 const TOPIC: &str = "demo";
 const REPLICATION_FACTOR: i16 = 3;
 /// How long anything of the cluster may take before the demo says that it hangs.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Pause between two looks at a state that is waited for.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How often clients look for a new leader. It is short, so that the gap shown is the cluster's and
@@ -106,7 +106,7 @@ impl Story {
         for node in &mut self.nodes {
             node.start().map_err(|error| error.to_string())?;
         }
-        let controller = wait_until_ready(&mut self.nodes, &Security::Plaintext, PATIENCE).await?;
+        let controller = wait_until_ready(&mut self.nodes, &Security::Plaintext, WAIT_TIMEOUT).await?;
         let seconds = started.elapsed().as_secs_f64();
         self.screen
             .say(&format!("Three nodes are up after {seconds:.1} s; node {controller} is the active controller."));
@@ -180,7 +180,7 @@ impl Story {
     }
 
     async fn wait_until_acking(&mut self, victim: i32) -> Result<Gaps, String> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             self.check_all()?;
             let (waiting, gaps) = {
@@ -192,7 +192,7 @@ impl Story {
                 return Ok(gaps);
             }
             if Instant::now() >= deadline {
-                let (seconds, seen) = (PATIENCE.as_secs(), self.describe_waiting(&waiting).await);
+                let (seconds, seen) = (WAIT_TIMEOUT.as_secs(), self.describe_waiting(&waiting).await);
                 return Err(format!(
                     "partitions {waiting:?} took no record for {seconds} s after node {victim} died; {seen}"
                 ));
@@ -223,7 +223,7 @@ impl Story {
 
     /// Waits until every replica is in sync, leadership is spread and all nodes know it.
     async fn wait_until_settled(&mut self) -> Result<SettledCluster, String> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             self.check_all()?;
             let why_not = match self.look().await {
@@ -234,7 +234,7 @@ impl Story {
                 Err(why_not) => why_not,
             };
             if Instant::now() >= deadline {
-                return Err(format!("not every replica is in sync after {} s: {why_not}", PATIENCE.as_secs()));
+                return Err(format!("not every replica is in sync after {} s: {why_not}", WAIT_TIMEOUT.as_secs()));
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
@@ -273,14 +273,14 @@ impl Story {
     /// Ends the stream of records and waits for the last acks, and for the consumer to have seen all.
     async fn settle(&mut self, load: Load) -> Result<(), String> {
         self.progress.lock().phase = "the last acks".to_owned();
-        if tokio::time::timeout(PATIENCE, load.finish()).await.is_err() {
+        if tokio::time::timeout(WAIT_TIMEOUT, load.finish()).await.is_err() {
             let outstanding = self.progress.lock().outstanding();
-            return Err(format!("{outstanding} records got neither ack nor error in {} s", PATIENCE.as_secs()));
+            return Err(format!("{outstanding} records got neither ack nor error in {} s", WAIT_TIMEOUT.as_secs()));
         }
         if let Some(failure) = self.progress.lock().first_failure.clone() {
             self.screen.say(&format!("The producer failed to deliver records: {failure}"));
         }
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             self.check_all()?;
             let (read, acked) = {

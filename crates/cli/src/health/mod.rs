@@ -95,7 +95,7 @@ impl HealthArguments {
     }
 
     fn timed_out(&self) -> Failure {
-        Failure::Said(format!("no answer within {} ms", self.timeout_ms))
+        Failure::Message(format!("no answer within {} ms", self.timeout_ms))
     }
 }
 

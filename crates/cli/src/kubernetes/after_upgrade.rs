@@ -14,7 +14,7 @@ use raftsman_types::ErrorCode;
 use super::release::Release;
 use super::users::Users;
 
-const PATIENCE: Duration = Duration::from_mins(10);
+const WAIT_TIMEOUT: Duration = Duration::from_mins(10);
 const PAUSE: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Args)]
@@ -30,9 +30,9 @@ pub struct AfterUpgradeArguments {
 }
 
 pub async fn run(arguments: &AfterUpgradeArguments) -> Result<(), Failure> {
-    let (release, deadline) = (&arguments.release, Instant::now() + PATIENCE);
-    if let Some(folder) = &arguments.users {
-        let users = Users::read(folder)?;
+    let (release, deadline) = (&arguments.release, Instant::now() + WAIT_TIMEOUT);
+    if let Some(directory) = &arguments.users {
+        let users = Users::read(directory)?;
         persist(deadline, async || Ok(users.set_passwords(&release.brokers().await?).await?)).await?;
         if arguments.delete_other_users {
             persist(deadline, async || Ok(users.delete_others(&release.brokers().await?).await?)).await?;
@@ -40,7 +40,7 @@ pub async fn run(arguments: &AfterUpgradeArguments) -> Result<(), Failure> {
     }
     while let Some(id) = persist(deadline, async || unregister_stopped(release).await).await? {
         if Instant::now() >= deadline {
-            return Err(Failure::Said(format!("broker {id} still runs: upgrade again when its pod has ended")));
+            return Err(Failure::Message(format!("broker {id} still runs: upgrade again when its pod has ended")));
         }
         tokio::time::sleep(PAUSE).await;
     }
@@ -65,7 +65,7 @@ async fn persist<T>(deadline: Instant, step: impl AsyncFn() -> Result<T, Failure
 async fn unregister_stopped(release: &Release) -> Result<Option<i32>, Failure> {
     let client = release.brokers().await?;
     if let Some((id, replicas)) = release.stranded_replicas(&client).await?.pop_last() {
-        return Err(Failure::Said(format!(
+        return Err(Failure::Message(format!(
             "broker {id} holds {} and has no pod. Its volume is kept: set replicas={}, and drain it before it leaves",
             count(replicas, "replica"),
             id.saturating_add(1)

@@ -12,7 +12,7 @@ const URL: &str = "https://kubernetes.default.svc";
 const LIMITS: HttpLimits = HttpLimits {
     connect_timeout: Duration::from_secs(10),
     read_timeout: Duration::from_secs(20),
-    answer_bytes: 8 << 20,
+    response_bytes: 8 << 20,
 };
 /// A new pod's network, or a new role, may take a moment to work.
 const ATTEMPTS: u32 = 5;
@@ -23,19 +23,19 @@ pub async fn get(path: &str) -> Result<Option<Value>, Failure> {
     let no_account = Failure::system(format!("this needs a pod with a service account: cannot read {ACCOUNT}/token"));
     let token = std::fs::read_to_string(format!("{ACCOUNT}/token")).map_err(no_account)?;
     let ssl = |key: &str| (key == node::SSL_TRUSTSTORE_LOCATION.name()).then(|| format!("{ACCOUNT}/ca.crt"));
-    let client = HttpClient::new(URL, "Kubernetes", ssl, LIMITS).map_err(Failure::Said)?;
+    let client = HttpClient::new(URL, "Kubernetes", ssl, LIMITS).map_err(Failure::Message)?;
     for _ in 1..ATTEMPTS {
         match attempt(&client, path, &token).await {
             Ok(object) => return Ok(object),
             Err(_) => tokio::time::sleep(PAUSE).await,
         }
     }
-    attempt(&client, path, &token).await.map_err(|why| Failure::Said(format!("cannot read {URL}{path}: {why}")))
+    attempt(&client, path, &token).await.map_err(|why| Failure::Message(format!("cannot read {URL}{path}: {why}")))
 }
 
 async fn attempt(client: &HttpClient, path: &str, token: &str) -> Result<Option<Value>, String> {
-    let login = format!("Bearer {}", token.trim());
-    let (status, body) = client.send(path, &[("authorization", &login)], None).await.map_err(|why| why.to_string())?;
+    let auth = format!("Bearer {}", token.trim());
+    let (status, body) = client.send(path, &[("authorization", &auth)], None).await.map_err(|why| why.to_string())?;
     let body: Value = serde_json::from_slice(&body).map_err(|_| format!("{status}, and the response is not JSON"))?;
     match status.as_u16() {
         200 => Ok(Some(body)),

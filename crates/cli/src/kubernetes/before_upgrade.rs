@@ -27,20 +27,20 @@ pub async fn run(BeforeUpgradeArguments { release, namespace, fixed }: &BeforeUp
     let Some(running) = api::get(&format!("/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}")).await? else {
         return Ok(());
     };
-    let refusal = |why: String| Failure::Said(format!("The upgrade is refused, and nothing has changed: {why}"));
+    let rejection = |why: String| Failure::Message(format!("The upgrade is refused, and nothing has changed: {why}"));
     if let Some(before) = running["metadata"]["annotations"]["raftsman/fixed"].as_str().filter(|it| it != fixed) {
-        return Err(refusal(format!(
+        return Err(rejection(format!(
             "the cluster has {before}, and the new values mean {fixed}.\nIf you left values out, pass them again. \
              To change `tls` or `users`, uninstall and install again; the volumes stay. Keep `controllers` as it is."
         )));
     }
     let pods = running["spec"]["replicas"].as_i64();
-    let pods = pods.ok_or_else(|| refusal(format!("StatefulSet {name} has no spec.replicas")))?;
+    let pods = pods.ok_or_else(|| rejection(format!("StatefulSet {name} has no spec.replicas")))?;
     if pods <= i64::from(wanted) {
         return Ok(());
     }
     let stranded = async { release.stranded_replicas(&release.brokers().await?).await }.await;
-    let stranded = stranded.map_err(|why| refusal(format!("the leaving brokers may still hold replicas: {why}")))?;
+    let stranded = stranded.map_err(|why| rejection(format!("the leaving brokers may still hold replicas: {why}")))?;
     if stranded.is_empty() {
         return Ok(());
     }
@@ -48,7 +48,7 @@ pub async fn run(BeforeUpgradeArguments { release, namespace, fixed }: &BeforeUp
     // Empty ones are named, too, or they would get the others' replicas.
     let last = stranded.keys().map(|id| i64::from(*id)).fold(pods - 1, i64::max);
     let leaving: Vec<_> = (i64::from(wanted)..=last).map(|id| id.to_string()).collect();
-    Err(refusal(format!(
+    Err(rejection(format!(
         "{}. Move them away, then set replicas={wanted} again:\n  kubectl --namespace {namespace} exec {name}-0 -- \
          raftsman balance --bootstrap-server {} --command-config {} --drain {} --execute",
         held.join(", "),

@@ -47,9 +47,9 @@ pub fn run(arguments: &NodeArguments, log_level: Option<&str>) -> Result<ExitCod
     if let Some((machine, label)) = arguments.machine.as_ref().zip(arguments.rack_label.as_ref()) {
         settings.push((node::BROKER_RACK.name(), rack(machine, label)?));
     }
-    if let Some(folder) = &arguments.users {
+    if let Some(directory) = &arguments.users {
         // `helm install --wait` runs the hook only when all is ready, also applications that log in.
-        settings.push((node::INITIAL_SCRAM_USERS.name(), Users::read(folder)?.as_initial_users()));
+        settings.push((node::INITIAL_SCRAM_USERS.name(), Users::read(directory)?.as_initial_users()));
     }
     settings.extend(super_users(&arguments.properties)?.map(|users| (node::SUPER_USERS.name(), users)));
     let overrides = settings.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
@@ -87,7 +87,7 @@ impl NodeArguments {
 fn rack(machine: &str, label: &str) -> Result<String, Failure> {
     let object = block_on(api::get(&format!("/api/v1/nodes/{machine}")))?.unwrap_or_default();
     let rack = object["metadata"]["labels"][label].as_str().filter(|rack| !rack.is_empty()).map(str::to_owned);
-    rack.ok_or_else(|| Failure::Said(format!("node {machine} has no label {label}: add it, or change rackLabel")))
+    rack.ok_or_else(|| Failure::Message(format!("node {machine} has no label {label}: add it, or change rackLabel")))
 }
 
 /// `super.users` with the subject of the nodes' certificate, which the hooks and the tools in the
@@ -101,12 +101,12 @@ fn super_users(properties: &Path) -> Result<Option<String>, Failure> {
         settings.as_written(&listener::name_of("NODES", key)).or_else(|| settings.as_written(key)).map(str::to_owned)
     };
     let tls = TlsSettings::read(lookup).and_then(|tls| ServerTls::new("listener NODES", tls));
-    let user = tls.map_err(|error| Failure::Said(error.to_string()))?.own_principal();
+    let user = tls.map_err(|error| Failure::Message(error.to_string()))?.own_principal();
     // cert-manager leaves the subject empty by default, so many certificates would be nodes.
     let Some(user) = user.filter(|user| !user.is_empty() && !user.contains(';')) else {
         let words = "the certificate in tls.existingSecret needs a subject that only the nodes have, without a \
                      semicolon: issue it with a common name such as raftsman-node";
-        return Err(Failure::Said(words.to_owned()));
+        return Err(Failure::Message(words.to_owned()));
     };
     Ok(Some(format!("User:{user};{}", settings.text(node::SUPER_USERS).unwrap_or_default())))
 }

@@ -17,11 +17,11 @@ use crate::secure::initial_user;
 pub struct Users(BTreeMap<String, String>);
 
 impl Users {
-    pub fn read(folder: &Path) -> Result<Users, Failure> {
+    pub fn read(directory: &Path) -> Result<Users, Failure> {
         let unreadable = |path: &Path| Failure::system(format!("cannot read {}", path.display()));
-        let entries = fs::read_dir(folder).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+        let entries = fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>);
         let mut users = BTreeMap::new();
-        for entry in entries.map_err(unreadable(folder))? {
+        for entry in entries.map_err(unreadable(directory))? {
             let (name, path) = (entry.file_name().to_string_lossy().into_owned(), entry.path());
             // These are the kubelet's own.
             if name.starts_with("..") {
@@ -29,13 +29,13 @@ impl Users {
             }
             let password = read_text(&path).map_err(unreadable(&path))?.trim_end_matches(['\r', '\n']).to_owned();
             if password.is_empty() {
-                return Err(Failure::Said(format!("user {name} has an empty password in the Secret: set one")));
+                return Err(Failure::Message(format!("user {name} has an empty password in the Secret: set one")));
             }
             users.insert(name, password);
         }
         if users.is_empty() {
             let words = "the Secret has no users: add a key for each user, with the password as its value";
-            return Err(Failure::Said(words.to_owned()));
+            return Err(Failure::Message(words.to_owned()));
         }
         Ok(Users(users))
     }

@@ -40,18 +40,18 @@ pub(super) async fn find_checked(client: &Client, name: &str, topics: &[String])
         }
         tokio::time::sleep(CHECK_POLL_INTERVAL).await;
     }
-    Err(Failure::Said(format!(
+    Err(Failure::Message(format!(
         "link {name} could not be compared with its source within {} s; `raftsman link describe` shows its state",
         CHECK_TIMEOUT.as_secs()
     )))
 }
 
 fn select(link: Option<DescribedLink>, name: &str, topics: &[String]) -> Result<DescribedLink, Failure> {
-    let unknown = || Failure::Said(format!("there is no link {name}; `raftsman link list` shows the links"));
+    let unknown = || Failure::Message(format!("there is no link {name}; `raftsman link list` shows the links"));
     let mut link = link.ok_or_else(unknown)?;
     link.topics.retain(|topic| topics.is_empty() || topics.iter().any(|name| topic.name == name.trim()));
     match topics.iter().find(|name| link.topics.iter().all(|topic| topic.name != name.trim())) {
-        Some(topic) => Err(Failure::Said(format!("link {name} has no topic {topic}; --topic takes exact names"))),
+        Some(topic) => Err(Failure::Message(format!("link {name} has no topic {topic}; --topic takes exact names"))),
         None => Ok(link),
     }
 }

@@ -33,10 +33,10 @@ pub async fn run(client: &Client, arguments: &Transition, force: bool) -> Result
         return Ok(());
     }
     if topics.is_empty() && skipped.is_empty() {
-        return Err(Failure::Said(format!("link {} has no topic to rewind", target.name)));
+        return Err(Failure::Message(format!("link {} has no topic to rewind", target.name)));
     }
     if topics.is_empty() {
-        return Err(Failure::Said(format!("no topic was rewound\n  {}", skipped.join("\n  "))));
+        return Err(Failure::Message(format!("no topic was rewound\n  {}", skipped.join("\n  "))));
     }
     print_changes(&response);
     if target.dry_run {
@@ -52,7 +52,7 @@ pub async fn run(client: &Client, arguments: &Transition, force: bool) -> Result
     let link = verify(client, &rewound, started).await?;
     problem_notes(&link).iter().for_each(|problem| say!("Warning: {problem}"));
     if !named.is_empty() && !skipped.is_empty() {
-        return Err(Failure::Said(format!("not every topic was rewound\n  {}", skipped.join("\n  "))));
+        return Err(Failure::Message(format!("not every topic was rewound\n  {}", skipped.join("\n  "))));
     }
     if named.is_empty() && !skipped.is_empty() {
         check_drill_has_ended(client, &target.name).await?;
@@ -67,7 +67,7 @@ async fn check_drill_has_ended(client: &Client, name: &str) -> Result<(), Failur
     link.notes.retain(|note| note.kind == NoteKind::FailedOver.name());
     match &problem_notes(&link)[..] {
         [] => Ok(()),
-        left => Err(Failure::Said(format!("not every topic was rewound\n  {}", left.join("\n  ")))),
+        left => Err(Failure::Message(format!("not every topic was rewound\n  {}", left.join("\n  ")))),
     }
 }
 
@@ -84,7 +84,7 @@ async fn verify(client: &Client, rewound: &Transition, started: Instant) -> Resu
         let is_late = started.elapsed() >= Duration::from_millis(rewound.timeout_ms);
         if partitions().any(|it| it.is_failed) || (is_late && !is_verified) {
             let reasons = messages(&link, |it| !it.is_verified).join("\n  ");
-            return Err(Failure::Said(format!("link {} does not follow its source yet\n  {reasons}", link.name)));
+            return Err(Failure::Message(format!("link {} does not follow its source yet\n  {reasons}", link.name)));
         }
         was_verified = is_verified;
     }

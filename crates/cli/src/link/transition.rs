@@ -96,7 +96,7 @@ fn is_source_unreadable(link: &DescribedLink) -> bool {
 fn fail_on(problems: Vec<String>, outcome: &str) -> Result<(), Failure> {
     match problems.is_empty() {
         true => Ok(()),
-        false => Err(Failure::Said(format!("{outcome}\n  {}", problems.join("\n  ")))),
+        false => Err(Failure::Message(format!("{outcome}\n  {}", problems.join("\n  ")))),
     }
 }
 
@@ -189,7 +189,7 @@ pub(super) async fn wait(
                 } else if last_running.elapsed() > METADATA_DELAY {
                     print_topics(&link);
                     let cause = problems(&link).into_iter().next().unwrap_or_else(|| "it was cancelled".to_owned());
-                    return Err(Failure::Said(format!("the operation on link {} has stopped: {cause}", link.name)));
+                    return Err(Failure::Message(format!("the operation on link {} has stopped: {cause}", link.name)));
                 }
                 progress(&link, is_final)
             }
@@ -200,7 +200,7 @@ pub(super) async fn wait(
             Err(failure) => return Err(failure),
         };
         if started.elapsed() >= Duration::from_millis(arguments.timeout_ms) {
-            return Err(Failure::Said(format!(
+            return Err(Failure::Message(format!(
                 "{report}\nnot finished after {} ms. The cluster continues the operation; repeat the command to wait for it",
                 arguments.timeout_ms
             )));

@@ -7,7 +7,7 @@ use raftsman_bucket::ObjectBucket;
 use raftsman_metadata::{MetadataImage, RemoteLog, StaticSettings};
 use raftsman_records::{BatchError, Record, split_batches};
 use raftsman_server::backup::Snapshot;
-use raftsman_tiering::{Aborted, BucketError, Folder, SnapshotName, StoredLog, is_incomplete};
+use raftsman_tiering::{Aborted, BucketError, ObjectPrefix, SnapshotName, StoredLog, is_incomplete};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::count;
 use raftsman_types::{TopicId, TopicIdPartition};
@@ -54,7 +54,7 @@ pub(super) async fn find(
 ) -> Result<Vec<(String, Vec<SnapshotName>)>, Failure> {
     let clusters = match &arguments.cluster_id {
         Some(id) => vec![id.clone()],
-        None => bucket.folders().await?,
+        None => bucket.prefixes().await?,
     };
     let (mut found, mut oldest) = (Vec::new(), None);
     for cluster_id in clusters {
@@ -69,9 +69,9 @@ pub(super) async fn find(
     match oldest {
         _ if !found.is_empty() => Ok(found),
         Some(oldest) => {
-            Err(Failure::Said(format!("{url} has no backup that old: the oldest is of {}", time_of(oldest))))
+            Err(Failure::Message(format!("{url} has no backup that old: the oldest is of {}", time_of(oldest))))
         }
-        None => Err(Failure::Said(format!(
+        None => Err(Failure::Message(format!(
             "{url} has no backups{}: --from must be the remote.storage.url of a cluster with backup.interval.ms",
             arguments.cluster_id.as_ref().map(|id| format!(" of cluster {id}")).unwrap_or_default()
         ))),
@@ -119,7 +119,10 @@ impl<'a> Backup<'a> {
             )));
         }
         backups.pop().ok_or_else(|| {
-            Failure::Said(format!("no backup has the topic {}: --list shows what there is", topic.unwrap_or_default()))
+            Failure::Message(format!(
+                "no backup has the topic {}: --list shows what there is",
+                topic.unwrap_or_default()
+            ))
         })
     }
 
@@ -135,8 +138,8 @@ impl<'a> Backup<'a> {
                 Ok(backup) => backup,
                 // It has expired since the listing.
                 Err(BucketError::NotFound(_)) => continue,
-                Err(error @ BucketError::Damaged { .. }) => {
-                    return Err(Failure::Said(format!(
+                Err(error @ BucketError::Corrupt { .. }) => {
+                    return Err(Failure::Message(format!(
                         "{error}; --as-of with a time before {} skips it",
                         time_of(*name)
                     )));
@@ -172,7 +175,7 @@ impl<'a> Backup<'a> {
     }
 
     pub(super) async fn open(&self, at: TopicIdPartition, log: &RemoteLog) -> Result<StoredLog<'a>, BucketError> {
-        StoredLog::open(self.bucket, Folder::new(&self.cluster_id, at), log).await
+        StoredLog::open(self.bucket, ObjectPrefix::new(&self.cluster_id, at), log).await
     }
 
     /// Visits the committed records of a topic, those of each partition in order. A topic that the
@@ -189,7 +192,7 @@ impl<'a> Backup<'a> {
             for piece in stored.pieces() {
                 let content = stored.read(piece).await?;
                 let unreadable =
-                    |why: String| Failure::Said(format!("{topic}-{partition} in the backup cannot be read: {why}"));
+                    |why: String| Failure::Message(format!("{topic}-{partition} in the backup cannot be read: {why}"));
                 for batch in split_batches(content.batches, false) {
                     let batch = batch.map_err(|error| unreadable(error.to_string()))?;
                     let has_it =

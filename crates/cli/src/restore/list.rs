@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures::{StreamExt, TryStreamExt, stream};
 use raftsman_bucket::ObjectBucket;
 use raftsman_metadata::RemoteLog;
-use raftsman_tiering::{Bucket, BucketError, Folder, SnapshotName};
+use raftsman_tiering::{Bucket, BucketError, ObjectPrefix, SnapshotName};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{Table, TableStyle};
 use raftsman_tools::output::say;
@@ -17,7 +17,7 @@ use super::backup::{Backup, find, last_of_earlier_generations, time_of};
 
 const MANIFESTS_AT_ONCE: usize = 32;
 /// After this many snapshots and manifests, backups between two intact ones are listed as not checked.
-const READS_MAX: usize = 10_000;
+const MAX_READS: usize = 10_000;
 
 /// The objects of one cluster.
 struct Inventory<'a> {
@@ -57,7 +57,7 @@ pub(super) async fn list(bucket: &ObjectBucket, arguments: &RestoreArguments) ->
 
 impl Inventory<'_> {
     /// The defect of each backup that was checked. Objects expire oldest first, so each generation is
-    /// checked from both ends up to an intact backup. The others follow, newest first, up to [`READS_MAX`].
+    /// checked from both ends up to an intact backup. The others follow, newest first, up to [`MAX_READS`].
     async fn defects(
         &mut self,
         names: &[SnapshotName],
@@ -76,7 +76,7 @@ impl Inventory<'_> {
             }
             between.extend(unchecked.copied());
         }
-        while let Some(name) = between.pop().filter(|_| self.reads < READS_MAX) {
+        while let Some(name) = between.pop().filter(|_| self.reads < MAX_READS) {
             defects.insert(name, self.backup_defect(name, topic).await?);
         }
         Ok(defects)
@@ -85,7 +85,7 @@ impl Inventory<'_> {
     async fn backup_defect(&mut self, name: SnapshotName, only: Option<&str>) -> Result<Option<String>, BucketError> {
         self.reads += 1;
         let backup = match Backup::load(self.bucket, self.cluster_id, name).await {
-            Err(error @ (BucketError::NotFound(_) | BucketError::Damaged { .. })) => {
+            Err(error @ (BucketError::NotFound(_) | BucketError::Corrupt { .. })) => {
                 return Ok(Some(error.to_string()));
             }
             backup => backup?,
@@ -115,8 +115,8 @@ impl Inventory<'_> {
         let unchecked = Vec::from_iter(logs.filter(|(id, _)| !self.intact.contains(id)));
         self.reads += unchecked.len();
         let checks = stream::iter(unchecked).map(|(id, log)| async move {
-            let (folder, objects) = (Folder::new(cluster_id, id.0), backup.open(id.0, log).await?.objects());
-            let missing = objects.iter().map(|(object, _)| folder.key(object)).find(|key| !keys.contains(key));
+            let (prefix, objects) = (ObjectPrefix::new(cluster_id, id.0), backup.open(id.0, log).await?.objects());
+            let missing = objects.iter().map(|(object, _)| prefix.key(object)).find(|key| !keys.contains(key));
             missing.map_or(Ok(id), |key| Err(BucketError::NotFound(key)))
         });
         match checks.buffer_unordered(MANIFESTS_AT_ONCE).try_collect::<Vec<_>>().await {
@@ -124,7 +124,7 @@ impl Inventory<'_> {
                 self.intact.extend(intact);
                 Ok(backup.check_complete(topic_id).is_err().then_some("incomplete"))
             }
-            Err(BucketError::NotFound(_) | BucketError::Damaged { .. }) => Ok(Some("damaged")),
+            Err(BucketError::NotFound(_) | BucketError::Corrupt { .. }) => Ok(Some("damaged")),
             Err(error) => Err(error),
         }
     }

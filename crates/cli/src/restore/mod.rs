@@ -142,7 +142,7 @@ pub fn run(arguments: &RestoreArguments) -> Result<ExitCode, Failure> {
         let target = target(&client, arguments).await?;
         let backup = Backup::choose(&source, arguments, Some(&target.cluster_id)).await?;
         if !backup.image.acls.is_empty() && !target.enforces_acls() && !arguments.into_open_cluster {
-            return Err(Failure::Said(format!(
+            return Err(Failure::Message(format!(
                 "ACLs protect the records of this backup, but the cluster enforces none, so all its clients could read \
                  them. Start its nodes with {} and without {}, or add --into-open-cluster",
                 node::AUTHORIZER_CLASS_NAME,
@@ -173,7 +173,7 @@ async fn restore(restore: &Restore<'_>) -> Result<ExitCode, Failure> {
             say!("Restored {}.", count(restored.len(), "topic"));
             Ok(ExitCode::SUCCESS)
         }
-        problems => Err(Failure::Said(format!(
+        problems => Err(Failure::Message(format!(
             "Restored {}, with {} named above. Running the command again adds only what is missing.",
             count(restored.len(), "topic"),
             count(problems, "problem")
@@ -200,7 +200,7 @@ async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target,
     let cluster = client.describe_cluster().await?;
     let live: Vec<i32> =
         cluster.brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.node_id).collect();
-    let broker = live.first().ok_or_else(|| Failure::Said("the cluster has no live broker".to_owned()))?;
+    let broker = live.first().ok_or_else(|| Failure::Message("the cluster has no live broker".to_owned()))?;
     let entries =
         client.describe_configs(&ConfigResource { kind: ResourceKind::Broker, name: broker.to_string() }).await?;
     let settings: StaticSettings = entries.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
@@ -208,20 +208,20 @@ async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target,
     let of_cluster = BucketConfig::url_in(&|name| settings.get(name).cloned()).map_err(invalid_bucket)?;
     let Some(of_cluster) = of_cluster.filter(|_| enable.set_in(&settings) == Some(true)) else {
         let url = node::REMOTE_STORAGE_URL;
-        return Err(Failure::Said(format!(
+        return Err(Failure::Message(format!(
             "the cluster has no object storage to restore into: start its nodes with {enable}=true and {url}"
         )));
     };
     let own = bucket_settings(arguments.bucket_config.as_deref())?;
     // A shared folder may be mounted at another path here.
-    let is_folder = |url: &String| url.starts_with("file://");
+    let is_directory = |url: &String| url.starts_with("file://");
     let is_here = |url: &String| url.strip_prefix("file://").is_some_and(|path| Path::new(path).is_dir());
     let url = match BucketConfig::url_in(&|name| own.get(name).cloned()).map_err(invalid_bucket)? {
         // This is the old cluster's file.
-        Some(url) if is_folder(&url) && url == arguments.from.trim_end_matches('/') && is_here(&of_cluster) => {
+        Some(url) if is_directory(&url) && url == arguments.from.trim_end_matches('/') && is_here(&of_cluster) => {
             of_cluster
         }
-        Some(url) if url == of_cluster || (is_folder(&url) && is_folder(&of_cluster)) => url,
+        Some(url) if url == of_cluster || (is_directory(&url) && is_directory(&of_cluster)) => url,
         None => of_cluster,
         Some(url) => {
             return Err(Failure::Usage(format!(

@@ -56,7 +56,7 @@ pub(super) async fn has_subjects(restore: &Restore<'_>) -> bool {
 }
 
 pub(super) async fn check_schemas(restore: &Restore<'_>, restored: &[Plan]) -> Result<(), Failure> {
-    const MOST_NAMED: usize = 10;
+    const MAX_NAMED: usize = 10;
     let of_backup = registry_of_backup(restore).await?;
     let wanted = wanted(restore, &of_backup);
     if wanted.is_empty() {
@@ -80,7 +80,7 @@ pub(super) async fn check_schemas(restore: &Restore<'_>, restored: &[Plan]) -> R
         "The cluster's own registry lacks {} of the backup, and may use their ids for others: {}. To get them, restore \
          with --topic {TOPIC} --as NAME, and register them in the mode IMPORT",
         count(missing.len(), "schema"),
-        Vec::from_iter(missing.iter().take(MOST_NAMED).map(name)).join(", ")
+        Vec::from_iter(missing.iter().take(MAX_NAMED).map(name)).join(", ")
     ));
     Ok(())
 }

@@ -9,7 +9,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use raftsman_client::{Metadata, ReadRequest};
 use raftsman_metadata::RemoteLog;
 use raftsman_schemas::registry::TOPIC as SCHEMAS;
-use raftsman_tiering::{Bucket, BucketError, Destination, Folder, Piece};
+use raftsman_tiering::{Bucket, BucketError, Destination, ObjectPrefix, Piece};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::describe_unserved;
 use raftsman_tools::output::{count, say};
@@ -25,7 +25,7 @@ const TOPICS_AT_ONCE: usize = 8;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long leaders may take to serve a topic, besides a second for each MiB that they download.
-const SERVING_PATIENCE: Duration = Duration::from_secs(120);
+const SERVING_TIMEOUT: Duration = Duration::from_secs(120);
 
 struct Progress {
     transfers: Semaphore,
@@ -77,14 +77,15 @@ async fn plans(restore: &Restore<'_>, existing: &Metadata) -> Result<Vec<Plan>, 
         let Some(old) = backup.image.topic_by_name(old_name) else { continue };
         let overrides = if name == SCHEMAS { &[][..] } else { &arguments.configs };
         let plan = Plan::new((&backup.image, old), name, (&backup.topic_defaults, &target.settings), overrides);
-        let plan = plan.map_err(|error| Failure::Said(format!("the settings of {old_name} are unusable: {error}")))?;
+        let plan =
+            plan.map_err(|error| Failure::Message(format!("the settings of {old_name} are unusable: {error}")))?;
         match existing.topics.get(name) {
             Some(other) if !plan.ids(&target.cluster_id, arguments.as_of).any(|id| id == other.id) => {
                 let text = format!(
                     "{name} exists and is left alone: --topic {old_name} --as NAME restores it beside that one"
                 );
                 match &arguments.topic {
-                    Some(_) => return Err(Failure::Said(text)),
+                    Some(_) => return Err(Failure::Message(text)),
                     // The backup is this cluster's own, or `check_schemas` says what is missing.
                     None if other.id == old.id || name == SCHEMAS => say!("{text}"),
                     None => restore.problem(text),
@@ -116,7 +117,7 @@ async fn restore_topic(
         return Ok(());
     }
     let topic_id = free_id(restore, plan).await?;
-    say!("{name}: copying to {}/", Folder::path_of_topic(&restore.target.cluster_id, topic_id));
+    say!("{name}: copying to {}/", ObjectPrefix::path_of_topic(&restore.target.cluster_id, topic_id));
     let aborted = copy(restore, plan, topic_id, progress).await?;
     restore.client.create_topic(&plan.request(topic_id, brokers), false).await?;
     wait_until_served(restore, plan).await?;
@@ -142,26 +143,27 @@ async fn free_id(restore: &Restore<'_>, plan: &Plan) -> Result<TopicId, Failure>
             Err(error) => return Err(error.into()),
         }
     }
-    Err(Failure::Said("it was restored and deleted too often lately: choose another name with --as".to_owned()))
+    Err(Failure::Message("it was restored and deleted too often lately: choose another name with --as".to_owned()))
 }
 
 /// Verifies and copies the objects. Returns the number of unfinished transactions.
 async fn copy(restore: &Restore<'_>, plan: &Plan, topic_id: TopicId, progress: &Progress) -> Result<usize, Failure> {
     let Restore { backup, target, .. } = restore;
-    let present = &BTreeSet::from_iter(target.bucket.list(&Folder::path_of_topic(&target.cluster_id, topic_id)).await?);
+    let present =
+        &BTreeSet::from_iter(target.bucket.list(&ObjectPrefix::path_of_topic(&target.cluster_id, topic_id)).await?);
     let turn = async |piece: &Piece| {
         let turn = progress.transfers.acquire().await;
         progress.add(piece.bytes);
         turn
     };
     let copy_log = async |partition: i32, log: &RemoteLog| {
-        let folder = Folder::new(&target.cluster_id, TopicIdPartition { topic_id, partition });
+        let prefix = ObjectPrefix::new(&target.cluster_id, TopicIdPartition { topic_id, partition });
         let stored = backup.open(TopicIdPartition { topic_id: plan.old_id, partition }, log).await?;
-        stored.verify(Some(&Destination { bucket: &target.bucket, folder, present }), &turn).await
+        stored.verify(Some(&Destination { bucket: &target.bucket, prefix, present }), &turn).await
     };
     let copies = stream::iter(plan.logs()).map(|(partition, log)| copy_log(partition, log));
     match copies.buffer_unordered(TRANSFERS).try_concat().await {
-        Err(error @ BucketError::NotFound(_)) => Err(Failure::Said(format!(
+        Err(error @ BucketError::NotFound(_)) => Err(Failure::Message(format!(
             "{error}: a backup lasts for remote.delete.delay.ms while its cluster runs; take a newer one"
         ))),
         copied => Ok(copied?.len()),
@@ -171,14 +173,14 @@ async fn copy(restore: &Restore<'_>, plan: &Plan, topic_id: TopicId, progress: &
 /// Also reads the first batch of one partition, which shows that brokers find the copied objects.
 async fn wait_until_served(restore: &Restore<'_>, plan: &Plan) -> Result<(), Failure> {
     let at = |partition| TopicPartition { topic: plan.name.as_str().into(), partition };
-    let patience = SERVING_PATIENCE + Duration::from_secs(plan.bytes() >> 20);
+    let wait_limit = SERVING_TIMEOUT + Duration::from_secs(plan.bytes() >> 20);
     let not_served = |why: String| {
-        Failure::Said(format!(
+        Failure::Message(format!(
             "it was created, but is not served; the brokers' logs say why, and they keep retrying. If the objects \
              went to another bucket than the cluster's, delete the topic and run this again: {why}"
         ))
     };
-    let unserved = restore.client.unserved_partitions((0..).take(plan.partitions.len()).map(at), patience).await;
+    let unserved = restore.client.unserved_partitions((0..).take(plan.partitions.len()).map(at), wait_limit).await;
     if let Some(why) = describe_unserved(&unserved) {
         return Err(not_served(why));
     }
@@ -202,5 +204,5 @@ async fn wait_until_served(restore: &Restore<'_>, plan: &Plan) -> Result<(), Fai
         }
     };
     let timed_out = |_| not_served(format!("its first records cannot be read from {}", restore.target.bucket.url()));
-    tokio::time::timeout(SERVING_PATIENCE, read).await.map_err(timed_out)?
+    tokio::time::timeout(SERVING_TIMEOUT, read).await.map_err(timed_out)?
 }

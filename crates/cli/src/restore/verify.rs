@@ -38,7 +38,7 @@ pub(super) async fn verify(bucket: &ObjectBucket, arguments: &RestoreArguments) 
         }
     }
     if problems > 0 {
-        return Err(Failure::Said(format!("The backup has {}, named above.", count(problems, "problem"))));
+        return Err(Failure::Message(format!("The backup has {}, named above.", count(problems, "problem"))));
     }
     say!("Verified {} with {bytes} bytes.", count(topics, "topic"));
     Ok(())

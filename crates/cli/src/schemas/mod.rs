@@ -17,7 +17,7 @@ use raftsman_tools::schema_registry::{LATEST, read_schema_file};
 use remote::{Destination, RegistryArguments};
 
 /// The exit code if there is no answer. It is also clap's, for wrong arguments.
-const NO_ANSWER: u8 = 2;
+const NO_RESPONSE: u8 = 2;
 
 /// `raftsman schemas`.
 #[derive(Debug, Args)]
@@ -102,17 +102,17 @@ fn level(name: &str) -> Result<Level, String> {
 }
 
 pub fn run(arguments: &SchemasArguments) -> ExitCode {
-    match refuse_idle_flags(arguments).and_then(|()| answer(arguments)) {
+    match reject_idle_flags(arguments).and_then(|()| respond(arguments)) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(failure) => {
             complain!("{failure}");
-            ExitCode::from(NO_ANSWER)
+            ExitCode::from(NO_RESPONSE)
         }
     }
 }
 
-fn refuse_idle_flags(arguments: &SchemasArguments) -> Result<(), Failure> {
+fn reject_idle_flags(arguments: &SchemasArguments) -> Result<(), Failure> {
     let SchemasArguments { action, format, references, registered, registry } = arguments;
     let why = match action {
         Action::Check { subject: None, .. } | Action::Compare { .. }
@@ -132,7 +132,7 @@ fn refuse_idle_flags(arguments: &SchemasArguments) -> Result<(), Failure> {
     Err(Failure::Usage(why.to_owned()))
 }
 
-fn answer(arguments: &SchemasArguments) -> Result<bool, Failure> {
+fn respond(arguments: &SchemasArguments) -> Result<bool, Failure> {
     let SchemasArguments { action, format, registered, registry, .. } = arguments;
     block_on(async {
         match action {
@@ -170,7 +170,7 @@ fn check(parser: &Parser, files: &[PathBuf]) -> Result<bool, Failure> {
 }
 
 fn compare(parser: &Parser, level: Level, files: &[PathBuf]) -> Result<bool, Failure> {
-    let schemas = files.iter().map(|path| parser.parse(path)?.map_err(Failure::Said));
+    let schemas = files.iter().map(|path| parser.parse(path)?.map_err(Failure::Message));
     let schemas = schemas.collect::<Result<Vec<Schema>, Failure>>()?;
     let last = files.len() - 1;
     let violations = level.check(&schemas[last], &Vec::from_iter((0..).zip(&schemas[..last])));

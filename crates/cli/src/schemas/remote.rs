@@ -15,7 +15,7 @@ use serde_json::Value;
 use super::Parser;
 
 /// The codes with which a registry refuses a schema as incompatible or invalid.
-const REFUSED_SCHEMA: [u64; 3] = [409, 40901, 42201];
+const REJECTED_SCHEMA: [u64; 3] = [409, 40901, 42201];
 
 #[derive(Debug, Args)]
 pub struct RegistryArguments {
@@ -69,13 +69,13 @@ pub fn reference(text: &str) -> Result<Reference, &'static str> {
 }
 
 /// A missing subject, version or id is a no.
-fn unless_missing<T>(answer: Result<T, RegistryError>) -> Result<Option<T>, Failure> {
-    match answer {
+fn unless_missing<T>(response: Result<T, RegistryError>) -> Result<Option<T>, Failure> {
+    match response {
         Err(error) if error.is_missing() => {
             complain!("{error}");
             Ok(None)
         }
-        answer => Ok(Some(answer?)),
+        response => Ok(Some(response?)),
     }
 }
 
@@ -140,7 +140,7 @@ impl<'a> Destination<'a> {
 
     pub async fn register(&self, path: &Path, normalize: bool) -> Result<bool, Failure> {
         let Some(schema) = self.read(path)? else { return Ok(false) };
-        let Some(id) = unless_refused(path, self.client.register(self.subject, &schema, normalize).await)? else {
+        let Some(id) = unless_rejected(path, self.client.register(self.subject, &schema, normalize).await)? else {
             return Ok(false);
         };
         say!("{} is registered under {} with id {id}.", path.display(), self.subject);
@@ -158,7 +158,7 @@ impl<'a> Destination<'a> {
     async fn check_file(&self, path: &Path) -> Result<bool, Failure> {
         let (Destination { client, subject, .. }, shown) = (self, path.display());
         let Some(schema) = self.read(path)? else { return Ok(false) };
-        let Some(objections) = unless_refused(path, client.objections(subject, &schema).await)? else {
+        let Some(objections) = unless_rejected(path, client.objections(subject, &schema).await)? else {
             return Ok(false);
         };
         if let Some(objections) = objections {
@@ -176,12 +176,12 @@ impl<'a> Destination<'a> {
 }
 
 /// An incompatible or invalid schema is a no.
-fn unless_refused<T>(path: &Path, answer: Result<T, RegistryError>) -> Result<Option<T>, Failure> {
-    match answer {
-        Err(error) if error.code().is_some_and(|code| REFUSED_SCHEMA.contains(&code)) => {
+fn unless_rejected<T>(path: &Path, response: Result<T, RegistryError>) -> Result<Option<T>, Failure> {
+    match response {
+        Err(error) if error.code().is_some_and(|code| REJECTED_SCHEMA.contains(&code)) => {
             say!("{} is refused: {error}", path.display());
             Ok(None)
         }
-        answer => Ok(Some(answer?)),
+        response => Ok(Some(response?)),
     }
 }

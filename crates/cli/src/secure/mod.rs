@@ -1,10 +1,10 @@
 //! `raftsman secure`: the certificates and settings of a secured cluster.
 //!
-//! [`plan`] says which nodes there are, [`property_files`] what their settings are, [`folder`]
+//! [`plan`] says which nodes there are, [`property_files`] what their settings are, [`directory`]
 //! writes the files, and [`report`] tells the user. `raftsman cluster --secure` uses the same
 //! files.
 
-mod folder;
+mod directory;
 mod plan;
 mod property_files;
 mod report;
@@ -18,10 +18,10 @@ use clap::Args;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{program, say};
 
-use folder::{AUTHORITY_DAYS, Folder, SERVER_PROPERTIES};
-pub use folder::{JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
+use directory::{CA_DAYS, SERVER_PROPERTIES, SecurityDirectory};
+pub use directory::{JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
 use plan::{Hosts, LAST_PORT, Plan};
-pub use property_files::{AUTHORITY_CERTIFICATE, NODE_KEYSTORE, initial_user};
+pub use property_files::{CA_CERTIFICATE, NODE_KEYSTORE, initial_user};
 use report::Report;
 
 pub const ADMIN: &str = "admin";
@@ -69,20 +69,20 @@ fn user_name(text: &str) -> Result<String, String> {
 }
 
 pub fn run(arguments: &SecureArguments) -> Result<ExitCode, Failure> {
-    say!("{}", execute(arguments, &program()).map_err(Failure::Said)?);
+    say!("{}", execute(arguments, &program()).map_err(Failure::Message)?);
     Ok(ExitCode::SUCCESS)
 }
 
 /// Returns the text for the user.
 fn execute(arguments: &SecureArguments, program: &str) -> Result<String, String> {
     let SecureArguments { hosts, dir, days, .. } = arguments;
-    let (folder, shown) = (Folder(dir), dir.display());
-    let report = |plan| Ok::<_, String>(Report { program, dir, plan, expiry: folder.expiry(*days)? });
-    match (folder.plan()?, arguments.add || arguments.renew) {
+    let (directory, shown) = (SecurityDirectory(dir), dir.display());
+    let report = |plan| Ok::<_, String>(Report { program, dir, plan, expiry: directory.expiry(*days)? });
+    match (directory.plan()?, arguments.add || arguments.renew) {
         (None, true) => Err(format!("{shown} has no cluster; give the directory of the first run with --dir")),
         (None, false) => {
             let plan = plan_of(arguments)?;
-            folder.create(&plan, *days)?;
+            directory.create(&plan, *days)?;
             Ok(report(&plan)?.created())
         }
         (Some(plan), false) if plan == plan_of(arguments)? => {
@@ -96,12 +96,13 @@ fn execute(arguments: &SecureArguments, program: &str) -> Result<String, String>
         (Some(mut plan), true) if arguments.add => {
             let ids = plan.nodes.len() + 1..=plan.nodes.len() + hosts.len();
             plan.nodes.extend(hosts.iter().cloned());
-            folder.add(&plan, ids.clone(), *days)?;
+            directory.add(&plan, ids.clone(), *days)?;
             Ok(report(&plan)?.added(ids))
         }
         (Some(plan), true) => {
-            let ids = ids_of(&plan, hosts).map_err(|error| format!("{}: {error}", dir.join(folder::PLAN).display()))?;
-            folder.renew(&plan, &ids, *days)?;
+            let ids =
+                ids_of(&plan, hosts).map_err(|error| format!("{}: {error}", dir.join(directory::PLAN).display()))?;
+            directory.renew(&plan, &ids, *days)?;
             Ok(report(&plan)?.renewed(&ids))
         }
     }
@@ -135,9 +136,9 @@ fn ids_of(plan: &Plan, hosts: &[Hosts]) -> Result<Vec<usize>, String> {
 /// Makes the files for nodes on this machine, unless the folder has them. Returns the properties
 /// file that all these nodes start from.
 pub fn prepare_local(dir: &Path, port: u16) -> Result<PathBuf, String> {
-    let folder = Folder(dir);
-    if folder.plan()?.is_none() {
-        folder.create(&Plan::new(vec!["127.0.0.1".parse()?], port, ADMIN, &absolute(dir)?), AUTHORITY_DAYS)?;
+    let directory = SecurityDirectory(dir);
+    if directory.plan()?.is_none() {
+        directory.create(&Plan::new(vec!["127.0.0.1".parse()?], port, ADMIN, &absolute(dir)?), CA_DAYS)?;
     }
-    Ok(dir.join(property_files::node_folder(1)).join(SERVER_PROPERTIES))
+    Ok(dir.join(property_files::node_directory(1)).join(SERVER_PROPERTIES))
 }

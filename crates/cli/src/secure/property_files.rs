@@ -12,11 +12,11 @@ use super::plan::{Plan, escaped};
 
 /// The CN of every node. With one principal for all, a new node needs no change on the others.
 pub const NODE_NAME: &str = "raftsman-node";
-pub const AUTHORITY_CERTIFICATE: &str = "ca.crt";
+pub const CA_CERTIFICATE: &str = "ca.crt";
 pub const NODE_KEYSTORE: &str = "node.pem";
 const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
 
-pub fn node_folder(id: usize) -> String {
+pub fn node_directory(id: usize) -> String {
     format!("node-{id}")
 }
 
@@ -34,7 +34,7 @@ pub fn initial_user(name: &str, password: &str) -> String {
 
 /// A node's `server.properties`. Only controllers use `initial_user`.
 pub fn server(plan: &Plan, id: usize, initial_user: Option<&str>) -> String {
-    let (node, folder) = (plan.node(id), plan.install_dir.join(node_folder(id)));
+    let (node, directory) = (plan.node(id), plan.install_dir.join(node_directory(id)));
     let is_controller = id <= plan.controllers;
     let listeners = |host: &str| {
         let [clients, nodes] = [plan.port, plan.port.saturating_add(2)].map(|port| join_host_port(host, port));
@@ -47,10 +47,10 @@ pub fn server(plan: &Plan, id: usize, initial_user: Option<&str>) -> String {
     };
     let voter = |id| format!("{id}@{}", join_host_port(plan.node(id).advertised(), plan.port.saturating_add(1)));
     let voters = (1..=plan.controllers).map(voter).collect::<Vec<_>>().join(",");
-    let data = if node.is_loopback() { escaped(&folder.join("data")) } else { "/var/lib/raftsman".to_owned() };
+    let data = if node.is_loopback() { escaped(&directory.join("data")) } else { "/var/lib/raftsman".to_owned() };
     let (replicas, in_sync) = (plan.controllers, plan.controllers.div_ceil(2));
     let (own, advertised) = (listeners(bound), listeners(node.advertised()));
-    let [keystore, authority] = [NODE_KEYSTORE, AUTHORITY_CERTIFICATE].map(|name| escaped(&folder.join(name)));
+    let [keystore, authority] = [NODE_KEYSTORE, CA_CERTIFICATE].map(|name| escaped(&directory.join(name)));
     let (admin, mechanism) = (&plan.admin, MECHANISM.name());
     let initial_user = initial_user.filter(|_| is_controller).map_or_else(String::new, |user| {
         format!("# The administrator is created when the cluster forms.\ninitial.scram.users={user}\n")
@@ -93,9 +93,9 @@ super.users=User:{admin};User:CN={NODE_NAME}
 }
 
 /// Properties for Java's clients and our tools. They include the authority, and so work anywhere.
-pub fn java_client(plan: &Plan, password: &str, authority_pem: &str) -> String {
+pub fn java_client(plan: &Plan, password: &str, ca_pem: &str) -> String {
     let (servers, admin, mechanism) = (plan.bootstrap_servers(), &plan.admin, MECHANISM.name());
-    let authority = authority_pem.lines().collect::<Vec<_>>().join(" \\\n  ");
+    let authority = ca_pem.lines().collect::<Vec<_>>().join(" \\\n  ");
     format!(
         "# The administrator, for Kafka's tools and Java's clients. For another user, copy it and change name and password.
 bootstrap.servers={servers}

@@ -6,9 +6,9 @@ use std::time::SystemTime;
 
 use chrono::{DateTime, Utc};
 
-use super::folder::{AUTHORITY_KEY, JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD, PLAN, SERVER_PROPERTIES};
+use super::directory::{CA_KEY, JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD, PLAN, SERVER_PROPERTIES};
 use super::plan::Plan;
-use super::property_files::{AUTHORITY_CERTIFICATE, NODE_KEYSTORE, node_folder};
+use super::property_files::{CA_CERTIFICATE, NODE_KEYSTORE, node_directory};
 
 pub struct Report<'a> {
     /// How the user calls this program.
@@ -25,8 +25,8 @@ impl Report<'_> {
         let [java, librdkafka] = [JAVA_CLIENT, LIBRDKAFKA_CLIENT].map(|name| self.dir.join(name));
         let connection = format!("--bootstrap-server {servers} --command-config {}", java.display());
         let files = [
-            (AUTHORITY_KEY, "the CA's private key, for --add and --renew; keep it off the nodes".to_owned()),
-            (AUTHORITY_CERTIFICATE, "the CA certificate, which every client needs".to_owned()),
+            (CA_KEY, "the CA's private key, for --add and --renew; keep it off the nodes".to_owned()),
+            (CA_CERTIFICATE, "the CA certificate, which every client needs".to_owned()),
             (JAVA_CLIENT, format!("the administrator {admin}, for Kafka's tools and Java's clients")),
             (LIBRDKAFKA_CLIENT, "the same for kcat and other clients on librdkafka".to_owned()),
             (PASSWORD, "the administrator's password, also for the console".to_owned()),
@@ -66,7 +66,7 @@ impl Report<'_> {
 
     pub fn renewed(&self, ids: &[usize]) -> String {
         let line = |id: &usize| {
-            let name = Path::new(&node_folder(*id)).join(NODE_KEYSTORE);
+            let name = Path::new(&node_directory(*id)).join(NODE_KEYSTORE);
             let (from, to) = (self.dir.join(&name), self.plan.install_dir.join(&name));
             format!("  {} goes to {} on {}\n", from.display(), to.display(), self.plan.node(*id).advertised())
         };
@@ -82,13 +82,13 @@ impl Report<'_> {
 
     fn nodes(&self, ids: RangeInclusive<usize>) -> String {
         let Report { program, plan, .. } = self;
-        let folder = |id| {
+        let directory = |id| {
             let roles = if id <= plan.controllers { "broker and controller" } else { "broker" };
             let what = format!("key, certificate and settings of {} ({roles})", plan.node(id).advertised());
-            row(&format!("{}/", node_folder(id)), &what)
+            row(&format!("{}/", node_directory(id)), &what)
         };
         let start = |id| {
-            let file = plan.install_dir.join(node_folder(id)).join(SERVER_PROPERTIES);
+            let file = plan.install_dir.join(node_directory(id)).join(SERVER_PROPERTIES);
             format!("  {program} server {}    # on {}\n", file.display(), plan.node(id).advertised())
         };
         let next = if ids.clone().all(|id| plan.node(id).is_loopback()) {
@@ -104,7 +104,7 @@ impl Report<'_> {
                 plan.port + 2
             )
         };
-        format!("{}\n{next}\n{}", ids.clone().map(folder).collect::<String>(), ids.map(start).collect::<String>())
+        format!("{}\n{next}\n{}", ids.clone().map(directory).collect::<String>(), ids.map(start).collect::<String>())
     }
 
     fn expiry_note(&self) -> String {

@@ -13,7 +13,7 @@ use super::replica::{ReplicaCheck, State};
 const REPLICAS_PER_REQUEST: usize = 500;
 const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 /// A response takes at least as long as one segment: at worst the largest one, on a slow disk.
-const SEGMENT_BYTES_MAX: i64 = 2 << 30;
+const MAX_SEGMENT_BYTES: i64 = 2 << 30;
 const SLOW_DISK_BYTES_PER_SECOND: i64 = 10_000_000;
 
 pub struct Round<'a> {
@@ -55,13 +55,13 @@ impl Round<'_> {
             describe_only: self.describe_only,
             replicas: first().map(|replica| replica.request()).collect(),
         };
-        let largest = first().map(|replica| replica.total.size_bytes).max().unwrap_or(0).min(SEGMENT_BYTES_MAX);
+        let largest = first().map(|replica| replica.total.size_bytes).max().unwrap_or(0).min(MAX_SEGMENT_BYTES);
         let slowest = self.throttle.unwrap_or(i64::MAX).min(SLOW_DISK_BYTES_PER_SECOND);
         let timeout = self.timeout + Duration::from_secs(2 + (largest / slowest).unsigned_abs());
         let responses = self.client.verify_replicas(node_id, &request, timeout).await?;
-        let answered = Vec::from_iter(queue.drain(..responses.len().min(queue.len())));
+        let responded = Vec::from_iter(queue.drain(..responses.len().min(queue.len())));
         let mut has_progressed = false;
-        for (replica, response) in answered.into_iter().zip(responses) {
+        for (replica, response) in responded.into_iter().zip(responses) {
             let read_bytes = response.read_bytes;
             has_progressed |= replica.add(response, self.describe_only);
             self.progress.add(read_bytes, replica.state == State::Complete);

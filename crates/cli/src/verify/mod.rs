@@ -85,14 +85,16 @@ async fn verify(client: &Client, arguments: &Arguments, connection_flags: &str) 
 /// The replicas of the named topics, or of all topics, ordered by partition.
 fn select(metadata: &Metadata, names: &[String]) -> Result<Vec<ReplicaCheck>, Failure> {
     if let Some(name) = names.iter().find(|name| !metadata.topics.contains_key(name.as_str())) {
-        return Err(Failure::Said(format!("Topic {name} does not exist, or you lack the permission Describe on it.")));
+        return Err(Failure::Message(format!(
+            "Topic {name} does not exist, or you lack the permission Describe on it."
+        )));
     }
     let mut replicas = Vec::new();
     for (name, topic) in
         metadata.topics.iter().filter(|(name, _)| names.is_empty() || names.iter().any(|it| **it == ***name))
     {
         if topic.error != ErrorCode::None {
-            return Err(Failure::Said(format!("Cannot describe topic {name}: {}", topic.error)));
+            return Err(Failure::Message(format!("Cannot describe topic {name}: {}", topic.error)));
         }
         for partition in &topic.partitions {
             let at = TopicIdPartition { topic_id: topic.id, partition: partition.index };

@@ -9,7 +9,7 @@ use super::comparison::{Difference, compare};
 use super::replica::{ReplicaCheck, State};
 use crate::units::size;
 
-const NAMES_MAX: usize = 10;
+const MAX_NAMES: usize = 10;
 
 #[derive(Debug, Default)]
 pub struct Report {
@@ -43,7 +43,7 @@ impl Report {
         }
         for ((node_id, cause), partitions) in unchecked {
             let cause = with_flags(cause, connection_flags);
-            report.problems.push(format!("Not checked: {} on node {node_id}: {cause}", listed(&partitions, NAMES_MAX)));
+            report.problems.push(format!("Not checked: {} on node {node_id}: {cause}", listed(&partitions, MAX_NAMES)));
         }
         for partition in replicas.chunk_by(|a, b| a.at == b.at) {
             report.problems.extend(compare(partition).map(|difference| describe(&partition[0], &difference)));
@@ -56,7 +56,7 @@ impl Report {
         let topics = |is_included: fn(&ReplicaCheck) -> bool| {
             let names =
                 BTreeSet::from_iter(replicas.iter().filter(|it| is_included(it)).map(|it| it.topic.to_string()));
-            (!names.is_empty()).then(|| listed(names, NAMES_MAX))
+            (!names.is_empty()).then(|| listed(names, MAX_NAMES))
         };
         let compacted =
             topics(|it| it.total.is_compacted && it.total.compacted_offset.max(it.total.rewritten_offset) > 0);

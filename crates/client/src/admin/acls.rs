@@ -17,8 +17,8 @@ impl Client {
     /// The first refusal, or no server answered. The ACLs that were not refused exist.
     pub async fn create_acls(&self, creations: Vec<AclCreation>) -> Result<(), ClientError> {
         let what = "creating ACLs";
-        let answer = self.ask_any(&CreateAclsRequest { creations }, ACLS_VERSION, what).await?;
-        answer.results.iter().try_for_each(|it| check(it.error_code, it.error_message.as_deref(), || what.to_owned()))
+        let response = self.ask_any(&CreateAclsRequest { creations }, ACLS_VERSION, what).await?;
+        response.results.iter().try_for_each(|it| check(it.error_code, it.error_message.as_deref(), || what.to_owned()))
     }
 
     /// Deletes the ACLs that match one of the filters, and returns how many matched.
@@ -27,8 +27,8 @@ impl Client {
     /// The first refusal, or no server answered. The filters that were not refused took effect.
     pub async fn delete_acls(&self, filters: Vec<DeleteAclsFilter>) -> Result<usize, ClientError> {
         let what = "deleting ACLs";
-        let answer = self.ask_any(&DeleteAclsRequest { filters }, ACLS_VERSION, what).await?;
-        let results = answer.filter_results.iter();
+        let response = self.ask_any(&DeleteAclsRequest { filters }, ACLS_VERSION, what).await?;
+        let results = response.filter_results.iter();
         results
             .map(|it| {
                 check(it.error_code, it.error_message.as_deref(), || what.to_owned()).map(|()| it.matching_acls.len())
@@ -51,9 +51,9 @@ impl Client {
             permission_type: filter.permission_type,
         };
         let what = "describing ACLs";
-        let answer = self.ask_any(&request, ACLS_VERSION, what).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || what.to_owned())?;
-        let acls = answer.resources.iter().flat_map(|resource| {
+        let response = self.ask_any(&request, ACLS_VERSION, what).await?;
+        check(response.error_code, response.error_message.as_deref(), || what.to_owned())?;
+        let acls = response.resources.iter().flat_map(|resource| {
             resource.acls.iter().map(|acl| AclCreation {
                 resource_type: resource.resource_type,
                 resource_name: resource.resource_name.clone(),

@@ -71,9 +71,9 @@ impl Client {
     /// # Errors
     /// No server answered within the API timeout.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription, ClientError> {
-        let answer = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || "describing the cluster".to_owned())?;
-        let brokers = answer.brokers.iter().map(|b| NodeDescription {
+        let response = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
+        check(response.error_code, response.error_message.as_deref(), || "describing the cluster".to_owned())?;
+        let brokers = response.brokers.iter().map(|b| NodeDescription {
             node_id: b.broker_id,
             host: b.host.to_string(),
             port: b.port,
@@ -81,8 +81,8 @@ impl Client {
             demotion_reason: b.demotion_reason.as_deref().map(str::to_owned),
         });
         Ok(ClusterDescription {
-            cluster_id: answer.cluster_id.to_string(),
-            controller_id: (answer.controller_id >= 0).then_some(answer.controller_id),
+            cluster_id: response.cluster_id.to_string(),
+            controller_id: (response.controller_id >= 0).then_some(response.controller_id),
             brokers: brokers.collect(),
         })
     }
@@ -111,9 +111,9 @@ impl Client {
             let code = ErrorCode::UnsupportedEndpointType.code();
             return Err(ClientError::server(code, Some(message), || "topics".to_owned()));
         }
-        let answer = self.ask_for_cluster().await?;
-        check(answer.error_code, answer.error_message.as_deref(), || "describing the controllers".to_owned())?;
-        let controllers = answer.brokers.into_iter().map(|controller| MetadataResponseBroker {
+        let response = self.ask_for_cluster().await?;
+        check(response.error_code, response.error_message.as_deref(), || "describing the controllers".to_owned())?;
+        let controllers = response.brokers.into_iter().map(|controller| MetadataResponseBroker {
             node_id: controller.broker_id,
             host: controller.host,
             port: controller.port,
@@ -121,8 +121,8 @@ impl Client {
         });
         Ok(MetadataResponse {
             brokers: controllers.collect(),
-            cluster_id: Some(answer.cluster_id),
-            controller_id: answer.controller_id,
+            cluster_id: Some(response.cluster_id),
+            controller_id: response.controller_id,
             ..Default::default()
         })
     }
@@ -133,8 +133,8 @@ impl Client {
     /// The broker's refusal, or no server answered.
     pub async fn unregister_broker(&self, broker_id: i32) -> Result<(), ClientError> {
         let request = UnregisterBrokerRequest { broker_id };
-        let answer = self.any_connection().await?.request(&request, UNREGISTER_BROKER_VERSION).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || format!("unregistering broker {broker_id}"))
+        let response = self.any_connection().await?.request(&request, UNREGISTER_BROKER_VERSION).await?;
+        check(response.error_code, response.error_message.as_deref(), || format!("unregistering broker {broker_id}"))
     }
 
     /// Removes the registration of a stopped controller (KIP-1312).
@@ -143,8 +143,8 @@ impl Client {
     /// The cluster rejects the request, or no server responded.
     pub async fn unregister_controller(&self, controller_id: i32) -> Result<(), ClientError> {
         let request = UnregisterControllerRequest { controller_id };
-        let answer = self.any_connection().await?.request(&request, UNREGISTER_CONTROLLER_VERSION).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || {
+        let response = self.any_connection().await?.request(&request, UNREGISTER_CONTROLLER_VERSION).await?;
+        check(response.error_code, response.error_message.as_deref(), || {
             format!("unregistering controller {controller_id}")
         })
     }
@@ -154,8 +154,8 @@ impl Client {
     /// # Errors
     /// The broker does not answer.
     pub async fn node_versions(&self, node_id: i32) -> Result<NodeVersions, ClientError> {
-        let answer = ask_versions(&*self.broker(node_id).await?).await?;
-        let mut apis: Vec<ApiVersionRange> = answer
+        let response = ask_versions(&*self.broker(node_id).await?).await?;
+        let mut apis: Vec<ApiVersionRange> = response
             .api_keys
             .iter()
             .map(|api| ApiVersionRange { key: api.api_key, min: api.min_version, max: api.max_version })
@@ -172,7 +172,7 @@ pub(super) async fn ask_versions(connection: &Connection) -> Result<ApiVersionsR
         client_software_version: Str::from(env!("CARGO_PKG_VERSION")),
         ..ApiVersionsRequest::default()
     };
-    let answer = connection.request(&request, API_VERSIONS_VERSION).await?;
-    check(answer.error_code, None, || format!("versions of {}", connection.address()))?;
-    Ok(answer)
+    let response = connection.request(&request, API_VERSIONS_VERSION).await?;
+    check(response.error_code, None, || format!("versions of {}", connection.address()))?;
+    Ok(response)
 }

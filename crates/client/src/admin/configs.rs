@@ -128,11 +128,11 @@ impl Client {
             include_synonyms: true,
             ..DescribeConfigsRequest::default()
         };
-        let answer = match resource.node_id() {
+        let response = match resource.node_id() {
             Some(node_id) => self.broker(node_id).await?.request(&request, DESCRIBE_CONFIGS_VERSION).await?,
             None => self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing settings").await?,
         };
-        let result = answer.results.first().ok_or_else(|| self.silent("DescribeConfigs"))?;
+        let result = response.results.first().ok_or_else(|| self.silent("DescribeConfigs"))?;
         entries(result)
     }
 
@@ -143,8 +143,8 @@ impl Client {
     pub async fn describe_topic_configs(&self, topics: &[&str]) -> Result<Vec<Vec<ConfigEntry>>, ClientError> {
         let resources = topics.iter().map(|name| described(ResourceKind::Topic, name)).collect();
         let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
-        let answer = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
-        let found = |name: &&str| answer.results.iter().find(|result| result.resource_name.as_str() == *name);
+        let response = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
+        let found = |name: &&str| response.results.iter().find(|result| result.resource_name.as_str() == *name);
         topics.iter().map(|name| entries(found(name).ok_or_else(|| self.silent("DescribeConfigs"))?)).collect()
     }
 
@@ -158,12 +158,12 @@ impl Client {
             ..described(ResourceKind::Topic, name)
         };
         let request = DescribeConfigsRequest { resources: topics.iter().map(resource).collect(), ..Default::default() };
-        let answer = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
+        let response = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
         let value = |result: &DescribeConfigsResult| {
             let entry = result.configs.iter().find(|entry| entry.name.as_str() == key)?;
             Some((result.resource_name.to_string(), entry.value.as_ref()?.to_string()))
         };
-        Ok(answer.results.iter().filter_map(value).collect())
+        Ok(response.results.iter().filter_map(value).collect())
     }
 
     /// One setting of a broker, `None` where it has no value.
@@ -174,8 +174,8 @@ impl Client {
         let mut resource = described(ResourceKind::Broker, &node_id.to_string());
         resource.configuration_keys = Some(vec![Str::copy_from(key)]);
         let request = DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
-        let answer = self.broker(node_id).await?.request(&request, DESCRIBE_CONFIGS_VERSION).await?;
-        let result = answer.results.first().ok_or_else(|| self.silent("DescribeConfigs"))?;
+        let response = self.broker(node_id).await?.request(&request, DESCRIBE_CONFIGS_VERSION).await?;
+        let result = response.results.first().ok_or_else(|| self.silent("DescribeConfigs"))?;
         Ok(entries(result)?.into_iter().find(|entry| entry.name == key).and_then(|entry| entry.value))
     }
 
@@ -201,8 +201,8 @@ impl Client {
             Some(node_id) => self.broker(node_id).await?,
             None => self.any_connection().await?,
         };
-        let answer = connection.request(&request, INCREMENTAL_ALTER_CONFIGS_VERSION).await?;
-        let result = answer.responses.first().ok_or_else(|| self.silent("IncrementalAlterConfigs"))?;
+        let response = connection.request(&request, INCREMENTAL_ALTER_CONFIGS_VERSION).await?;
+        let result = response.responses.first().ok_or_else(|| self.silent("IncrementalAlterConfigs"))?;
         let what = || format!("changing settings of {:?} {}", resource.kind, resource.name);
         check(result.error_code, result.error_message.as_deref(), what)
     }
@@ -213,9 +213,9 @@ impl Client {
     /// The broker's refusal, or no server answered.
     pub async fn list_config_resources(&self, kind: ResourceKind) -> Result<Vec<String>, ClientError> {
         let request = ListConfigResourcesRequest { resource_types: vec![kind as i8] };
-        let answer = self.ask_any(&request, LIST_CONFIG_RESOURCES_VERSION, "listing settings").await?;
-        check(answer.error_code, None, || "listing settings".to_owned())?;
-        Ok(answer.config_resources.iter().map(|resource| resource.resource_name.to_string()).collect())
+        let response = self.ask_any(&request, LIST_CONFIG_RESOURCES_VERSION, "listing settings").await?;
+        check(response.error_code, None, || "listing settings".to_owned())?;
+        Ok(response.config_resources.iter().map(|resource| resource.resource_name.to_string()).collect())
     }
 }
 

@@ -56,8 +56,8 @@ impl Client {
             if !connection.serves(ApiKey::ConsumerGroupDescribe) {
                 return Ok(None);
             }
-            let answer = connection.request(&request, CONSUMER_GROUP_DESCRIBE_VERSION).await?;
-            let group = answer.groups.first().ok_or_else(|| self.silent("ConsumerGroupDescribe"))?;
+            let response = connection.request(&request, CONSUMER_GROUP_DESCRIBE_VERSION).await?;
+            let group = response.groups.first().ok_or_else(|| self.silent("ConsumerGroupDescribe"))?;
             if ErrorCode::from_code(group.error_code) == ErrorCode::GroupIdNotFound {
                 return Ok(None);
             }

@@ -39,9 +39,9 @@ impl Client {
     /// # Errors
     /// The broker's refusal, or no server answered.
     pub async fn registered_brokers(&self) -> Result<Vec<RegisteredBroker>, ClientError> {
-        let answer = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || "describing the cluster".to_owned())?;
-        let broker = answer.brokers.iter().map(|b| RegisteredBroker {
+        let response = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
+        check(response.error_code, response.error_message.as_deref(), || "describing the cluster".to_owned())?;
+        let broker = response.brokers.iter().map(|b| RegisteredBroker {
             node_id: b.broker_id,
             rack: b.rack.as_ref().map(ToString::to_string),
             is_fenced: b.is_fenced,
@@ -58,9 +58,9 @@ impl Client {
     pub async fn disks(&self, node_id: i32) -> Result<Vec<Disk>, ClientError> {
         let request = DescribeLogDirsRequest { topics: None };
         let connection = self.connection(node_id, Lane::Ordinary).await?;
-        let answer = connection.request(&request, DESCRIBE_LOG_DIRS_VERSION).await?;
-        check(answer.error_code, None, || format!("log directories of broker {node_id}"))?;
-        let online = answer.results.iter().filter(|found| found.error_code == ErrorCode::None.code());
+        let response = connection.request(&request, DESCRIBE_LOG_DIRS_VERSION).await?;
+        check(response.error_code, None, || format!("log directories of broker {node_id}"))?;
+        let online = response.results.iter().filter(|found| found.error_code == ErrorCode::None.code());
         Ok(online.map(disk).collect())
     }
 }

@@ -42,10 +42,10 @@ impl Client {
             topic_partitions: topics,
             timeout_ms: self.timeout_ms(),
         };
-        let answer = self.any_connection().await?.request(&request, ELECT_LEADERS_VERSION).await?;
-        check(answer.error_code, None, || "electing leaders".to_owned())?;
+        let response = self.any_connection().await?.request(&request, ELECT_LEADERS_VERSION).await?;
+        check(response.error_code, None, || "electing leaders".to_owned())?;
         let mut results = ByPartition::new();
-        for topic in &answer.replica_election_results {
+        for topic in &response.replica_election_results {
             for result in &topic.partition_result {
                 let at = at(&topic.topic, result.partition_id);
                 let outcome =

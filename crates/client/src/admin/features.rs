@@ -60,16 +60,16 @@ impl Client {
     /// No server answered.
     pub async fn describe_features(&self) -> Result<FeaturesDescription, ClientError> {
         let ask = async || ask_versions(&*self.any_connection().await?).await;
-        let answer = self.retried("describing features", ask).await?;
+        let response = self.retried("describing features", ask).await?;
         let mut features = BTreeMap::<String, FeatureDescription>::new();
-        for supported in &answer.supported_features {
+        for supported in &response.supported_features {
             let feature = features.entry(supported.name.to_string()).or_default();
             (feature.supported_min, feature.supported_max) = (supported.min_version, supported.max_version);
         }
-        for finalized in &answer.finalized_features {
+        for finalized in &response.finalized_features {
             features.entry(finalized.name.to_string()).or_default().finalized = finalized.max_version_level;
         }
-        let epoch = answer.finalized_features_epoch;
+        let epoch = response.finalized_features_epoch;
         Ok(FeaturesDescription { epoch: (epoch >= 0).then_some(epoch), features })
     }
 
@@ -98,9 +98,9 @@ impl Client {
                 _ => update.allow_downgrade = false,
             }
         }
-        let answer = connection.request(&request, version).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || "changing features".to_owned())?;
-        for result in &answer.results {
+        let response = connection.request(&request, version).await?;
+        check(response.error_code, response.error_message.as_deref(), || "changing features".to_owned())?;
+        for result in &response.results {
             let what = || format!("changing feature {}", result.feature);
             check(result.error_code, result.error_message.as_deref(), what)?;
         }

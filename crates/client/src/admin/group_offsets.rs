@@ -45,10 +45,10 @@ impl Client {
         let what = || format!("committed offsets of group {group_id}");
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, OFFSET_FETCH_VERSION).await?;
-            check(answer.error_code, None, what)?;
+            let response = connection.request(&request, OFFSET_FETCH_VERSION).await?;
+            check(response.error_code, None, what)?;
             let mut committed = BTreeMap::new();
-            for topic in &answer.topics {
+            for topic in &response.topics {
                 for partition in &topic.partitions {
                     check(partition.error_code, None, what)?;
                     let epoch = partition.committed_leader_epoch;
@@ -99,8 +99,8 @@ impl Client {
         };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, OFFSET_COMMIT_VERSION).await?;
-            for topic in &answer.topics {
+            let response = connection.request(&request, OFFSET_COMMIT_VERSION).await?;
+            for topic in &response.topics {
                 for partition in &topic.partitions {
                     let what = || format!("committing an offset of {}-{}", topic.name, partition.partition_index);
                     check(partition.error_code, None, what)?;
@@ -131,10 +131,10 @@ impl Client {
         let request = OffsetDeleteRequest { group_id: Str::copy_from(group_id), topics: topics.collect() };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, OFFSET_DELETE_VERSION).await?;
-            check(answer.error_code, None, || format!("deleting offsets of group {group_id}"))?;
+            let response = connection.request(&request, OFFSET_DELETE_VERSION).await?;
+            check(response.error_code, None, || format!("deleting offsets of group {group_id}"))?;
             let mut results = ByPartition::new();
-            for topic in &answer.topics {
+            for topic in &response.topics {
                 for partition in &topic.partitions {
                     let at = at(&topic.name, partition.partition_index);
                     let result = check(partition.error_code, None, || format!("deleting the offset of {at}"));

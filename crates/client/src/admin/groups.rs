@@ -70,12 +70,12 @@ impl Client {
         let mut groups = Vec::new();
         for node_id in self.describe_topics(Some(&[])).await?.brokers.into_keys() {
             let ask = async || {
-                let answer = self.broker(node_id).await?.request(&request, LIST_GROUPS_VERSION).await?;
-                check(answer.error_code, None, || format!("listing groups of broker {node_id}"))?;
-                Ok(answer)
+                let response = self.broker(node_id).await?.request(&request, LIST_GROUPS_VERSION).await?;
+                check(response.error_code, None, || format!("listing groups of broker {node_id}"))?;
+                Ok(response)
             };
-            let answer = self.retried("listing groups", ask).await?;
-            groups.extend(answer.groups.iter().map(|group| GroupListing {
+            let response = self.retried("listing groups", ask).await?;
+            groups.extend(response.groups.iter().map(|group| GroupListing {
                 group_id: group.group_id.to_string(),
                 protocol_type: group.protocol_type.to_string(),
                 state: group.group_state.to_string(),
@@ -96,8 +96,8 @@ impl Client {
             DescribeGroupsRequest { groups: vec![Str::copy_from(group_id)], include_authorized_operations: false };
         let ask = async || {
             let (coordinator, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, DESCRIBE_GROUPS_VERSION).await?;
-            let group = answer.groups.first().ok_or_else(|| self.silent("DescribeGroups"))?;
+            let response = connection.request(&request, DESCRIBE_GROUPS_VERSION).await?;
+            let group = response.groups.first().ok_or_else(|| self.silent("DescribeGroups"))?;
             check(group.error_code, group.error_message.as_deref(), || format!("describing group {group_id}"))?;
             description(coordinator, group)
         };
@@ -122,8 +122,8 @@ impl Client {
         let request = DeleteGroupsRequest { groups_names: vec![Str::copy_from(group_id)] };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, DELETE_GROUPS_VERSION).await?;
-            let result = answer.results.first().ok_or_else(|| self.silent("DeleteGroups"))?;
+            let response = connection.request(&request, DELETE_GROUPS_VERSION).await?;
+            let result = response.results.first().ok_or_else(|| self.silent("DeleteGroups"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("deleting group {group_id}"))
         };
         self.retried("deleting a group", ask).await
@@ -147,9 +147,9 @@ impl Client {
         };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, LEAVE_GROUP_VERSION).await?;
-            check(answer.error_code, None, || format!("removing members of group {group_id}"))?;
-            let mut members = answer.members.iter();
+            let response = connection.request(&request, LEAVE_GROUP_VERSION).await?;
+            check(response.error_code, None, || format!("removing members of group {group_id}"))?;
+            let mut members = response.members.iter();
             members.try_for_each(|member| {
                 check(member.error_code, None, || format!("removing member {} of {group_id}", member.member_id))
             })

@@ -53,7 +53,7 @@ impl Client {
     pub async fn delete_records(&self, offsets: &BTreeMap<TopicPartition, i64>) -> ByPartition<i64> {
         // The leader waits for its followers, so the answer may come a little after the request's
         // timeout.
-        let patience = self.options().request_timeout + self.options().request_timeout / 2;
+        let max_wait = self.options().request_timeout + self.options().request_timeout / 2;
         self.ask_leaders(
             offsets.keys().cloned(),
             async |connection: Arc<Connection>, partitions: Vec<TopicPartition>| {
@@ -68,8 +68,8 @@ impl Client {
                     }
                 }
                 let request = DeleteRecordsRequest { topics, timeout_ms: self.timeout_ms() };
-                let answer = connection.request_slow(&request, DELETE_RECORDS_VERSION, patience).await?;
-                Ok::<_, ClientError>(outcomes(&answer))
+                let response = connection.request_slow(&request, DELETE_RECORDS_VERSION, max_wait).await?;
+                Ok::<_, ClientError>(outcomes(&response))
             },
         )
         .await
@@ -100,8 +100,8 @@ impl Client {
         }
         let connection = self.connection(node_id, Lane::Ordinary).await?;
         let request = AlterReplicaLogDirsRequest { dirs };
-        let answer = connection.request(&request, ALTER_REPLICA_LOG_DIRS_VERSION).await?;
-        let partitions = answer.results.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)));
+        let response = connection.request(&request, ALTER_REPLICA_LOG_DIRS_VERSION).await?;
+        let partitions = response.results.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)));
         let results = partitions.map(|(topic, partition)| {
             let at = at(&topic.topic_name, partition.partition_index);
             let result = check(partition.error_code, None, || format!("moving {at} on broker {node_id}"));
@@ -117,14 +117,14 @@ impl Client {
     pub async fn describe_log_dirs(&self, node_id: i32) -> Result<Vec<LogDirDescription>, ClientError> {
         let request = DescribeLogDirsRequest { topics: None };
         let connection = self.connection(node_id, Lane::Ordinary).await?;
-        let answer = connection.request(&request, DESCRIBE_LOG_DIRS_VERSION).await?;
-        check(answer.error_code, None, || format!("log directories of broker {node_id}"))?;
-        Ok(answer.results.iter().map(log_dir).collect())
+        let response = connection.request(&request, DESCRIBE_LOG_DIRS_VERSION).await?;
+        check(response.error_code, None, || format!("log directories of broker {node_id}"))?;
+        Ok(response.results.iter().map(log_dir).collect())
     }
 }
 
-fn outcomes(answer: &DeleteRecordsResponse) -> ByPartition<i64> {
-    let topics = answer.topics.iter();
+fn outcomes(response: &DeleteRecordsResponse) -> ByPartition<i64> {
+    let topics = response.topics.iter();
     let partitions = topics.flat_map(|topic| topic.partitions.iter().map(move |p| (&topic.name, p)));
     let outcomes = partitions.map(|(topic, partition)| {
         let at = at(topic, partition.partition_index);

@@ -38,7 +38,7 @@ use raftsman_protocol::{Request, Str};
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::time::Instant;
 
-use crate::client::UNKNOWN_PARTITION_PATIENCE;
+use crate::client::UNKNOWN_PARTITION_TIMEOUT;
 use crate::connection::check;
 use crate::retry::Retry;
 use crate::{Client, ClientError, Connection, Lane};
@@ -126,10 +126,10 @@ impl Client {
                 CoordinatorKey::Transaction(id) => (1, id, "transactional id"),
             };
             let request = FindCoordinatorRequest { key: Str::copy_from(key), key_type, ..Default::default() };
-            let answer = self.any_connection().await?.request(&request, FIND_COORDINATOR_VERSION).await?;
+            let response = self.any_connection().await?.request(&request, FIND_COORDINATOR_VERSION).await?;
             let what = || format!("the coordinator of {what} {key}");
-            check(answer.error_code, answer.error_message.as_deref(), what)?;
-            Ok(answer.node_id)
+            check(response.error_code, response.error_message.as_deref(), what)?;
+            Ok(response.node_id)
         })
     }
 
@@ -164,16 +164,16 @@ impl Client {
         let mut left: BTreeSet<TopicPartition> = partitions.into_iter().collect();
         let mut done = BTreeMap::new();
         let mut retry = Retry::new(self.options(), self.options().api_timeout);
-        let known_by = Instant::now() + UNKNOWN_PARTITION_PATIENCE;
+        let known_by = Instant::now() + UNKNOWN_PARTITION_TIMEOUT;
         while !left.is_empty() {
             let (by_leader, mut failed) = self.leaders_of(&left).await;
             for (leader, partitions) in by_leader {
-                let mut answer = match self.broker(leader).await {
+                let mut response = match self.broker(leader).await {
                     Ok(connection) => ask(connection, partitions.clone()).await,
                     Err(error) => Err(error),
                 };
                 for at in partitions {
-                    let result = match &mut answer {
+                    let result = match &mut response {
                         Ok(results) => results.remove(&at).unwrap_or_else(|| Err(self.silent("a leader's request"))),
                         Err(error) => Err(error.clone()),
                     };

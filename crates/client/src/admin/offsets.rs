@@ -83,16 +83,16 @@ impl Client {
         .await
     }
 
-    /// The partitions that no leader serves within `patience`, each with its last error. The metadata
+    /// The partitions that no leader serves within `max_wait`, each with its last error. The metadata
     /// cannot tell that: it also names leaders that refuse every request. Partitions that do not
     /// exist are left out.
     pub async fn unserved_partitions(
         &self,
         partitions: impl IntoIterator<Item = TopicPartition>,
-        patience: Duration,
+        max_wait: Duration,
     ) -> BTreeMap<TopicPartition, ClientError> {
         let silent =
-            ClientError::TimedOut { ms: patience.as_millis(), what: "the leader is not responding".to_owned() };
+            ClientError::TimedOut { ms: max_wait.as_millis(), what: "the leader is not responding".to_owned() };
         let mut unserved: BTreeMap<_, _> = partitions.into_iter().map(|at| (at, silent.clone())).collect();
         let asking = async {
             while !unserved.is_empty() {
@@ -103,7 +103,7 @@ impl Client {
             }
         };
         // What is left at the timeout is the result.
-        let _ = tokio::time::timeout(patience, asking).await;
+        let _ = tokio::time::timeout(max_wait, asking).await;
         unserved
     }
 
@@ -121,15 +121,15 @@ impl Client {
         for (leader, partitions) in by_leader {
             let client = self.clone();
             asking.spawn(async move {
-                let answer = match client.broker(leader).await {
+                let response = match client.broker(leader).await {
                     Ok(connection) => client.ask_offsets(&connection, &partitions, OffsetAt::Earliest).await,
                     Err(error) => Err(error),
                 };
-                answer.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect())
+                response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect())
             });
         }
-        while let Some(Ok(answer)) = asking.join_next().await {
-            for (at, result) in answer {
+        while let Some(Ok(response)) = asking.join_next().await {
+            for (at, result) in response {
                 match result {
                     Ok(_) => unserved.remove(&at),
                     Err(error) => unserved.insert(at, error),
@@ -161,9 +161,9 @@ impl Client {
             timeout_ms: self.timeout_ms(),
             ..ListOffsetsRequest::default()
         };
-        let answer = connection.request(&request, LIST_OFFSETS_VERSION).await?;
+        let response = connection.request(&request, LIST_OFFSETS_VERSION).await?;
         let mut results = BTreeMap::new();
-        for topic in &answer.topics {
+        for topic in &response.topics {
             for found in &topic.partitions {
                 let at = at(&topic.name, found.partition_index);
                 let listed = ListedOffset {

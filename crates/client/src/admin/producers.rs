@@ -40,11 +40,11 @@ impl Client {
         let Some(node_id) = broker else {
             return self.ask_leaders(partitions, ask).await;
         };
-        let answer = match self.broker(node_id).await {
+        let response = match self.broker(node_id).await {
             Ok(connection) => ask(connection, partitions.clone()).await,
             Err(error) => Err(error),
         };
-        answer.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect())
+        response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect())
     }
 }
 
@@ -56,9 +56,9 @@ async fn ask(
         .into_iter()
         .map(|(topic, partition_indexes)| DescribeProducersTopic { name: Str::from(topic.clone()), partition_indexes });
     let request = DescribeProducersRequest { topics: topics.collect() };
-    let answer = connection.request(&request, DESCRIBE_PRODUCERS_VERSION).await?;
+    let response = connection.request(&request, DESCRIBE_PRODUCERS_VERSION).await?;
     let mut results = BTreeMap::new();
-    for topic in &answer.topics {
+    for topic in &response.topics {
         for partition in &topic.partitions {
             let at = at(&topic.name, partition.partition_index);
             let what = || format!("describing producers of {at}");

@@ -69,13 +69,13 @@ impl Client {
         let partitions = vec![DescribeQuorumPartition { partition_index: 0 }];
         let topic = DescribeQuorumTopic { topic_name: Str::from(METADATA_TOPIC), partitions };
         let request = DescribeQuorumRequest { topics: vec![topic] };
-        let answer = self.ask_any(&request, DESCRIBE_QUORUM_VERSION, "describing the quorum").await?;
+        let response = self.ask_any(&request, DESCRIBE_QUORUM_VERSION, "describing the quorum").await?;
         let what = || "describing the quorum".to_owned();
-        check(answer.error_code, answer.error_message.as_deref(), what)?;
-        let found = answer.topics.first().and_then(|topic| topic.partitions.first());
+        check(response.error_code, response.error_message.as_deref(), what)?;
+        let found = response.topics.first().and_then(|topic| topic.partitions.first());
         let quorum = found.ok_or_else(|| self.silent("DescribeQuorum"))?;
         check(quorum.error_code, quorum.error_message.as_deref(), what)?;
-        let endpoints = answer.nodes.iter().map(|node| {
+        let endpoints = response.nodes.iter().map(|node| {
             let listeners = node.listeners.iter().map(|listener| QuorumEndpoint {
                 name: listener.name.to_string(),
                 host: listener.host.to_string(),
@@ -118,8 +118,8 @@ impl Client {
             listeners: listeners.collect(),
             ..Default::default()
         };
-        let answer = self.any_connection().await?.request(&request, ADD_RAFT_VOTER_VERSION).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || format!("adding controller {node_id}"))
+        let response = self.any_connection().await?.request(&request, ADD_RAFT_VOTER_VERSION).await?;
+        check(response.error_code, response.error_message.as_deref(), || format!("adding controller {node_id}"))
     }
 
     /// Removes a controller from the voters (KIP-853).
@@ -128,8 +128,8 @@ impl Client {
     /// The refusal, or no server answered. Then the change may still be made.
     pub async fn remove_voter(&self, node_id: i32, directory_id: Uuid) -> Result<(), ClientError> {
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id: node_id, voter_directory_id: directory_id };
-        let answer = self.any_connection().await?.request(&request, REMOVE_RAFT_VOTER_VERSION).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || format!("removing controller {node_id}"))
+        let response = self.any_connection().await?.request(&request, REMOVE_RAFT_VOTER_VERSION).await?;
+        check(response.error_code, response.error_message.as_deref(), || format!("removing controller {node_id}"))
     }
 }
 

@@ -43,8 +43,8 @@ impl Client {
         });
         let entries = vec![EntryData { entity: entity.collect(), ops: ops.collect() }];
         let request = AlterClientQuotasRequest { entries, validate_only: false };
-        let answer = self.ask_any(&request, ALTER_CLIENT_QUOTAS_VERSION, "changing quotas").await?;
-        let result = answer.entries.first().ok_or_else(|| self.silent("AlterClientQuotas"))?;
+        let response = self.ask_any(&request, ALTER_CLIENT_QUOTAS_VERSION, "changing quotas").await?;
+        let result = response.entries.first().ok_or_else(|| self.silent("AlterClientQuotas"))?;
         check(result.error_code, result.error_message.as_deref(), || "changing quotas".to_owned())
     }
 
@@ -66,9 +66,9 @@ impl Client {
             ComponentData { entity_type: Str::copy_from(entity_type), match_type, r#match: name }
         });
         let request = DescribeClientQuotasRequest { components: components.collect(), strict: !filters.is_empty() };
-        let answer = self.ask_any(&request, DESCRIBE_CLIENT_QUOTAS_VERSION, "describing quotas").await?;
-        check(answer.error_code, answer.error_message.as_deref(), || "describing quotas".to_owned())?;
-        let entries = answer.entries.iter().flatten().map(|entry| {
+        let response = self.ask_any(&request, DESCRIBE_CLIENT_QUOTAS_VERSION, "describing quotas").await?;
+        check(response.error_code, response.error_message.as_deref(), || "describing quotas".to_owned())?;
+        let entries = response.entries.iter().flatten().map(|entry| {
             let names = entry.entity.iter();
             let entity = names.map(|e| (e.entity_type.to_string(), e.entity_name.as_ref().map(ToString::to_string)));
             let values = entry.values.iter().map(|value| (value.key.to_string(), value.value));

@@ -34,9 +34,10 @@ impl Client {
     /// The broker's refusal, or no server answered.
     pub async fn list_reassignments(&self) -> Result<Vec<Reassignment>, ClientError> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: self.timeout_ms(), topics: None };
-        let answer = self.ask_any(&request, LIST_PARTITION_REASSIGNMENTS_VERSION, "listing reassignments").await?;
-        check(answer.error_code, answer.error_message.as_deref(), || "listing reassignments".to_owned())?;
-        let partitions = answer.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (&topic.name, p)));
+        let response = self.ask_any(&request, LIST_PARTITION_REASSIGNMENTS_VERSION, "listing reassignments").await?;
+        check(response.error_code, response.error_message.as_deref(), || "listing reassignments".to_owned())?;
+        let partitions =
+            response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (&topic.name, p)));
         let moved = partitions.map(|(topic, partition)| Reassignment {
             at: at(topic, partition.partition_index),
             replicas: partition.replicas.clone(),
@@ -70,10 +71,10 @@ impl Client {
         let request =
             AlterPartitionReassignmentsRequest { timeout_ms: self.timeout_ms(), topics, ..Default::default() };
         let version = ALTER_PARTITION_REASSIGNMENTS_VERSION;
-        let answer = self.any_connection().await?.request(&request, version).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || "moving replicas".to_owned())?;
+        let response = self.any_connection().await?.request(&request, version).await?;
+        check(response.error_code, response.error_message.as_deref(), || "moving replicas".to_owned())?;
         let partitions =
-            answer.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (&topic.name, p)));
+            response.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (&topic.name, p)));
         let results = partitions.map(|(topic, partition)| {
             let at = at(topic, partition.partition_index);
             let what = || format!("moving replicas of {at}");

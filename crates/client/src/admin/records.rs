@@ -71,11 +71,11 @@ impl Client {
             return Err(ClientError::server(code, None, || format!("partition {at} has no leader")));
         };
         let connection = self.connection(leader, Lane::Fetch).await?;
-        let patience = read.max_wait + self.options().request_timeout;
+        let max_wait = read.max_wait + self.options().request_timeout;
         let request = request(at, read, known.leader_epoch);
-        let answer = connection.request_slow(&request, FETCH_VERSION, patience).await?;
-        check(answer.error_code, None, || format!("reading {at}"))?;
-        let data = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
+        let response = connection.request_slow(&request, FETCH_VERSION, max_wait).await?;
+        check(response.error_code, None, || format!("reading {at}"))?;
+        let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
         records(at, read, data.ok_or_else(|| self.silent("Fetch"))?)
     }
 }

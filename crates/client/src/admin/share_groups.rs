@@ -58,8 +58,8 @@ impl Client {
         let request = ShareGroupDescribeRequest { group_ids, include_authorized_operations: false };
         let ask = async || {
             let (coordinator, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, DESCRIBE_VERSION).await?;
-            let group = answer.groups.first().ok_or_else(|| self.silent("ShareGroupDescribe"))?;
+            let response = connection.request(&request, DESCRIBE_VERSION).await?;
+            let group = response.groups.first().ok_or_else(|| self.silent("ShareGroupDescribe"))?;
             check(group.error_code, group.error_message.as_deref(), || format!("describing group {group_id}"))?;
             Ok(description(coordinator, group))
         };
@@ -75,8 +75,8 @@ impl Client {
         let request = DescribeShareGroupOffsetsRequest { groups: vec![group] };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, DESCRIBE_OFFSETS_VERSION).await?;
-            let group = answer.groups.first().ok_or_else(|| self.silent("DescribeShareGroupOffsets"))?;
+            let response = connection.request(&request, DESCRIBE_OFFSETS_VERSION).await?;
+            let group = response.groups.first().ok_or_else(|| self.silent("DescribeShareGroupOffsets"))?;
             check(group.error_code, group.error_message.as_deref(), || format!("offsets of group {group_id}"))?;
             let mut offsets = BTreeMap::new();
             for topic in &group.topics {
@@ -121,9 +121,9 @@ impl Client {
         let request = AlterShareGroupOffsetsRequest { group_id: Str::copy_from(group_id), topics };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, ALTER_OFFSETS_VERSION).await?;
-            check(answer.error_code, answer.error_message.as_deref(), || format!("offsets of group {group_id}"))?;
-            let mut partitions = answer
+            let response = connection.request(&request, ALTER_OFFSETS_VERSION).await?;
+            check(response.error_code, response.error_message.as_deref(), || format!("offsets of group {group_id}"))?;
+            let mut partitions = response
                 .responses
                 .iter()
                 .flat_map(|topic| topic.partitions.iter().map(|found| (&topic.topic_name, found)));
@@ -150,9 +150,9 @@ impl Client {
         let request = DeleteShareGroupOffsetsRequest { group_id: Str::copy_from(group_id), topics };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, DELETE_OFFSETS_VERSION).await?;
-            check(answer.error_code, answer.error_message.as_deref(), || format!("offsets of group {group_id}"))?;
-            let results = answer.responses.iter().map(|topic| {
+            let response = connection.request(&request, DELETE_OFFSETS_VERSION).await?;
+            check(response.error_code, response.error_message.as_deref(), || format!("offsets of group {group_id}"))?;
+            let results = response.responses.iter().map(|topic| {
                 let what = || format!("offsets of {}", topic.topic_name);
                 (topic.topic_name.to_string(), check(topic.error_code, topic.error_message.as_deref(), what))
             });

@@ -83,8 +83,8 @@ impl Client {
         let request = StreamsGroupDescribeRequest { group_ids, ..Default::default() };
         let ask = async || {
             let (coordinator, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
-            let answer = connection.request(&request, DESCRIBE_VERSION).await?;
-            let group = answer.groups.first().ok_or_else(|| self.silent("StreamsGroupDescribe"))?;
+            let response = connection.request(&request, DESCRIBE_VERSION).await?;
+            let group = response.groups.first().ok_or_else(|| self.silent("StreamsGroupDescribe"))?;
             check(group.error_code, group.error_message.as_deref(), || format!("describing group {group_id}"))?;
             Ok(description(coordinator, group))
         };

@@ -52,17 +52,17 @@ impl Client {
             renewers: renewers.iter().map(parts).map(renewer).collect(),
             max_lifetime_ms,
         };
-        let answer = self.any_connection().await?.request(&request, CREATE_VERSION).await?;
-        check(answer.error_code, None, || "creating a delegation token".to_owned())?;
+        let response = self.any_connection().await?.request(&request, CREATE_VERSION).await?;
+        check(response.error_code, None, || "creating a delegation token".to_owned())?;
         Ok(TokenDescription {
-            id: answer.token_id.to_string(),
-            hmac: answer.hmac.to_vec(),
-            owner: joined(&answer.principal_type, &answer.principal_name),
-            requester: joined(&answer.token_requester_principal_type, &answer.token_requester_principal_name),
+            id: response.token_id.to_string(),
+            hmac: response.hmac.to_vec(),
+            owner: joined(&response.principal_type, &response.principal_name),
+            requester: joined(&response.token_requester_principal_type, &response.token_requester_principal_name),
             renewers: renewers.iter().map(|(kind, name)| joined(kind, name)).collect(),
-            issued_ms: answer.issue_timestamp_ms,
-            expires_ms: answer.expiry_timestamp_ms,
-            max_expires_ms: answer.max_timestamp_ms,
+            issued_ms: response.issue_timestamp_ms,
+            expires_ms: response.expiry_timestamp_ms,
+            max_expires_ms: response.max_timestamp_ms,
         })
     }
 
@@ -73,8 +73,8 @@ impl Client {
     pub async fn renew_token(&self, hmac: &[u8], renew_period_ms: i64) -> Result<i64, ClientError> {
         let what = "renewing a delegation token";
         let request = RenewDelegationTokenRequest { hmac: Bytes::copy_from_slice(hmac), renew_period_ms };
-        let answer = self.ask_any(&request, RENEW_VERSION, what).await?;
-        check(answer.error_code, None, || what.to_owned()).map(|()| answer.expiry_timestamp_ms)
+        let response = self.ask_any(&request, RENEW_VERSION, what).await?;
+        check(response.error_code, None, || what.to_owned()).map(|()| response.expiry_timestamp_ms)
     }
 
     /// Returns the new expiry. A period of -1 removes the token.
@@ -83,8 +83,9 @@ impl Client {
     /// The cluster's refusal, or no server answered.
     pub async fn expire_token(&self, hmac: &[u8], expiry_time_period_ms: i64) -> Result<i64, ClientError> {
         let request = ExpireDelegationTokenRequest { hmac: Bytes::copy_from_slice(hmac), expiry_time_period_ms };
-        let answer = self.any_connection().await?.request(&request, EXPIRE_VERSION).await?;
-        check(answer.error_code, None, || "expiring a delegation token".to_owned()).map(|()| answer.expiry_timestamp_ms)
+        let response = self.any_connection().await?.request(&request, EXPIRE_VERSION).await?;
+        check(response.error_code, None, || "expiring a delegation token".to_owned())
+            .map(|()| response.expiry_timestamp_ms)
     }
 
     /// The tokens that name one of these principals; without any, all that this client may see.
@@ -95,9 +96,9 @@ impl Client {
         let what = "describing delegation tokens";
         let owner = |(principal_type, principal_name)| DescribeDelegationTokenOwner { principal_type, principal_name };
         let owners = (!owners.is_empty()).then(|| owners.iter().map(parts).map(owner).collect());
-        let answer = self.ask_any(&DescribeDelegationTokenRequest { owners }, DESCRIBE_VERSION, what).await?;
-        check(answer.error_code, None, || what.to_owned())?;
-        let tokens = answer.tokens.iter().map(|token| TokenDescription {
+        let response = self.ask_any(&DescribeDelegationTokenRequest { owners }, DESCRIBE_VERSION, what).await?;
+        check(response.error_code, None, || what.to_owned())?;
+        let tokens = response.tokens.iter().map(|token| TokenDescription {
             id: token.token_id.to_string(),
             hmac: token.hmac.to_vec(),
             owner: joined(&token.principal_type, &token.principal_name),

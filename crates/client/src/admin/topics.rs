@@ -24,7 +24,7 @@ const DELETE_TOPICS_VERSION: i16 = 6;
 const CREATE_PARTITIONS_VERSION: i16 = 3;
 const DESCRIBE_TOPIC_PARTITIONS_VERSION: i16 = 0;
 /// Partitions in one answer, Kafka's own default.
-const PARTITIONS_PER_ANSWER: i32 = 2_000;
+const PARTITIONS_PER_RESPONSE: i32 = 2_000;
 
 /// A topic to create.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -72,8 +72,8 @@ impl Client {
         };
         let request = CreateTopicsRequest { topics: vec![creatable], timeout_ms: self.timeout_ms(), validate_only };
         self.until_accepted(|| async {
-            let answer = self.ask_any(&request, CREATE_TOPICS_VERSION, "creating a topic").await?;
-            let result = answer.topics.first().ok_or_else(|| self.silent("CreateTopics"))?;
+            let response = self.ask_any(&request, CREATE_TOPICS_VERSION, "creating a topic").await?;
+            let result = response.topics.first().ok_or_else(|| self.silent("CreateTopics"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("creating topic {}", topic.name))
         })
         .await
@@ -97,8 +97,8 @@ impl Client {
                     ..Default::default()
                 },
             };
-            let answer = connection.request(&request, version).await?;
-            let result = answer.responses.first().ok_or_else(|| self.silent("DeleteTopics"))?;
+            let response = connection.request(&request, version).await?;
+            let result = response.responses.first().ok_or_else(|| self.silent("DeleteTopics"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("deleting topic {name}"))
         })
         .await
@@ -129,8 +129,8 @@ impl Client {
         let request =
             CreatePartitionsRequest { topics: vec![topic], timeout_ms: self.timeout_ms(), validate_only: false };
         self.until_accepted(|| async {
-            let answer = self.any_connection().await?.request(&request, CREATE_PARTITIONS_VERSION).await?;
-            let result = answer.results.first().ok_or_else(|| self.silent("CreatePartitions"))?;
+            let response = self.any_connection().await?.request(&request, CREATE_PARTITIONS_VERSION).await?;
+            let result = response.results.first().ok_or_else(|| self.silent("CreatePartitions"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("adding partitions to topic {name}"))
         })
         .await
@@ -162,8 +162,8 @@ impl Client {
     /// # Errors
     /// No server answered.
     pub async fn describe_topics(&self, topics: Option<&[&str]>) -> Result<Metadata, ClientError> {
-        let answer = self.retried("describing topics", async || self.metadata_of(topics).await).await?;
-        Ok(Metadata::default().merge(&answer))
+        let response = self.retried("describing topics", async || self.metadata_of(topics).await).await?;
+        Ok(Metadata::default().merge(&response))
     }
 
     /// The eligible leaders of each partition of topics; `None` if the server does not report it.
@@ -176,7 +176,7 @@ impl Client {
     ) -> Result<Option<BTreeMap<(String, i32), EligibleLeaders>>, ClientError> {
         let mut request = DescribeTopicPartitionsRequest {
             topics: topics.iter().map(|name| TopicRequest { name: Str::copy_from(name) }).collect(),
-            response_partition_limit: PARTITIONS_PER_ANSWER,
+            response_partition_limit: PARTITIONS_PER_RESPONSE,
             cursor: None,
         };
         let connection = self.any_connection().await?;
@@ -185,8 +185,8 @@ impl Client {
         }
         let mut all = BTreeMap::new();
         loop {
-            let answer = connection.request(&request, DESCRIBE_TOPIC_PARTITIONS_VERSION).await?;
-            for topic in &answer.topics {
+            let response = connection.request(&request, DESCRIBE_TOPIC_PARTITIONS_VERSION).await?;
+            for topic in &response.topics {
                 let name = topic.name.as_ref().map(ToString::to_string).unwrap_or_default();
                 for partition in &topic.partitions {
                     let leaders = EligibleLeaders {
@@ -197,7 +197,7 @@ impl Client {
                 }
             }
             // A cursor that does not advance would make this loop forever.
-            match answer.next_cursor {
+            match response.next_cursor {
                 Some(next) if request.cursor.as_ref() != Some(&next) => request.cursor = Some(next),
                 _ => return Ok(Some(all)),
             }

@@ -86,12 +86,12 @@ impl Client {
         let mut all = Vec::new();
         for coordinator in self.describe_topics(Some(&[])).await?.brokers.into_keys() {
             let ask = async || {
-                let answer = self.broker(coordinator).await?.request(&request, LIST_TRANSACTIONS_VERSION).await?;
-                check(answer.error_code, None, || format!("listing transactions of broker {coordinator}"))?;
-                Ok(answer)
+                let response = self.broker(coordinator).await?.request(&request, LIST_TRANSACTIONS_VERSION).await?;
+                check(response.error_code, None, || format!("listing transactions of broker {coordinator}"))?;
+                Ok(response)
             };
-            let answer = self.retried("listing transactions", ask).await?;
-            all.extend(answer.transaction_states.iter().map(|listed| TransactionListing {
+            let response = self.retried("listing transactions", ask).await?;
+            all.extend(response.transaction_states.iter().map(|listed| TransactionListing {
                 transactional_id: listed.transactional_id.to_string(),
                 coordinator,
                 producer_id: listed.producer_id,
@@ -111,8 +111,8 @@ impl Client {
         let ask = async || {
             let key = CoordinatorKey::Transaction(transactional_id);
             let (coordinator, connection) = self.coordinator(key).await?;
-            let answer = connection.request(&request, DESCRIBE_TRANSACTIONS_VERSION).await?;
-            let state = answer.transaction_states.first().ok_or_else(|| self.silent("DescribeTransactions"))?;
+            let response = connection.request(&request, DESCRIBE_TRANSACTIONS_VERSION).await?;
+            let state = response.transaction_states.first().ok_or_else(|| self.silent("DescribeTransactions"))?;
             check(state.error_code, None, || format!("describing transactional id {transactional_id}"))?;
             Ok(description(coordinator, state))
         };
@@ -140,8 +140,8 @@ impl Client {
                     ..WritableTxnMarker::default()
                 };
                 let request = WriteTxnMarkersRequest { markers: vec![marker] };
-                let answer = connection.request(&request, WRITE_TXN_MARKERS_VERSION).await?;
-                let topics = answer.markers.iter().flat_map(|marker| &marker.topics);
+                let response = connection.request(&request, WRITE_TXN_MARKERS_VERSION).await?;
+                let topics = response.markers.iter().flat_map(|marker| &marker.topics);
                 let partitions = topics.flat_map(|topic| topic.partitions.iter().map(move |p| (&topic.name, p)));
                 let results = partitions.map(|(topic, partition)| {
                     let at = at(topic, partition.partition_index);
@@ -167,8 +167,8 @@ impl Client {
         };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Transaction(transactional_id)).await?;
-            let answer = connection.request(&request, INIT_PRODUCER_ID_VERSION).await?;
-            check(answer.error_code, None, || format!("ending the transaction of {transactional_id}"))
+            let response = connection.request(&request, INIT_PRODUCER_ID_VERSION).await?;
+            check(response.error_code, None, || format!("ending the transaction of {transactional_id}"))
         };
         self.retried("ending a transaction", ask).await
     }

@@ -107,8 +107,8 @@ impl Client {
             |it: &ScramMechanism| ScramCredentialDeletion { name: Str::copy_from(user), mechanism: *it as i8 };
         let request =
             AlterUserScramCredentialsRequest { deletions: deleted.iter().map(deletion).collect(), upsertions };
-        let answer = self.any_connection().await?.request(&request, ALTER_USER_SCRAM_CREDENTIALS_VERSION).await?;
-        let result = answer.results.first().ok_or_else(|| self.silent("AlterUserScramCredentials"))?;
+        let response = self.any_connection().await?.request(&request, ALTER_USER_SCRAM_CREDENTIALS_VERSION).await?;
+        let result = response.results.first().ok_or_else(|| self.silent("AlterUserScramCredentials"))?;
         check(result.error_code, result.error_message.as_deref(), || format!("SCRAM credentials of {}", result.user))
     }
 
@@ -120,9 +120,9 @@ impl Client {
         let names = users.iter().map(|name| UserName { name: Str::copy_from(name) });
         let request = DescribeUserScramCredentialsRequest { users: (!users.is_empty()).then(|| names.collect()) };
         let version = DESCRIBE_USER_SCRAM_CREDENTIALS_VERSION;
-        let answer = self.ask_any(&request, version, "describing SCRAM credentials").await?;
-        check(answer.error_code, answer.error_message.as_deref(), || "describing SCRAM credentials".to_owned())?;
-        let results = answer.results.iter().map(|result| {
+        let response = self.ask_any(&request, version, "describing SCRAM credentials").await?;
+        check(response.error_code, response.error_message.as_deref(), || "describing SCRAM credentials".to_owned())?;
+        let results = response.results.iter().map(|result| {
             let what = || format!("SCRAM credentials of {}", result.user);
             let credentials = result
                 .credential_infos

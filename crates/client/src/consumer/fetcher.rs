@@ -34,7 +34,7 @@ struct Fetched {
     generation: u64,
     seen: u64,
     asked: BTreeMap<TopicPartition, Position>,
-    answer: Result<LeaderResponse, ClientError>,
+    response: Result<LeaderResponse, ClientError>,
 }
 
 enum LeaderResponse {
@@ -54,13 +54,13 @@ pub struct Fetcher {
     asking: JoinSet<Fetched>,
     busy: HashSet<i32>,
     /// The bytes of records that may still be unpacked from the current answer.
-    room: usize,
+    space: usize,
 }
 
 impl Fetcher {
     pub fn new(client: Client, options: ConsumerOptions) -> Fetcher {
         let (assigned, asking, busy) = (BTreeMap::new(), JoinSet::new(), HashSet::new());
-        Fetcher { client, options, starts: watch::Sender::default(), assigned, generation: 0, asking, busy, room: 0 }
+        Fetcher { client, options, starts: watch::Sender::default(), assigned, generation: 0, asking, busy, space: 0 }
     }
 
     /// Replaces the assignment.
@@ -94,7 +94,7 @@ impl Fetcher {
     /// # Errors
     /// An error that another attempt does not solve.
     pub async fn poll(&mut self, until: Instant, max_bytes: usize) -> Result<Vec<ConsumerRecord>, ClientError> {
-        (self.room, self.options.max_bytes) = (max_bytes, i32::try_from(max_bytes).unwrap_or(i32::MAX));
+        (self.space, self.options.max_bytes) = (max_bytes, i32::try_from(max_bytes).unwrap_or(i32::MAX));
         // Otherwise the backlog of the first partition would fill every answer.
         let wake_at = self.ask_idle_leaders(rand::random::<u32>() as usize).await;
         tokio::select! {
@@ -110,7 +110,7 @@ impl Fetcher {
         records: mpsc::Sender<Result<Vec<ConsumerRecord>, ClientError>>,
     ) {
         loop {
-            self.room = usize::MAX;
+            self.space = usize::MAX;
             let wake_at = self.ask_idle_leaders(0).await;
             let wake_at = wake_at.unwrap_or_else(|| Instant::now() + Duration::from_secs(3600));
             let step = tokio::select! {
@@ -143,12 +143,12 @@ impl Fetcher {
                 }
                 self.add(added);
             }
-            Command::HighWatermarks(answer) => {
+            Command::HighWatermarks(response) => {
                 let known = self.assigned.values().filter(|p| p.high_watermark >= 0);
                 // The caller may have given up.
-                let _ = answer.send(known.map(|p| (p.at.clone(), p.high_watermark)).collect());
+                let _ = response.send(known.map(|p| (p.at.clone(), p.high_watermark)).collect());
             }
-            Command::IsAtEnd(answer) => {
+            Command::IsAtEnd(response) => {
                 let is_read = |partition: &AssignedPartition| {
                     let end = match self.options.read_committed {
                         true => partition.last_stable_offset,
@@ -157,7 +157,7 @@ impl Fetcher {
                     end >= 0 && matches!(partition.position, Position::Offset(next) if next >= end)
                 };
                 // The caller may have given up.
-                let _ = answer.send(self.assigned.values().all(is_read));
+                let _ = response.send(self.assigned.values().all(is_read));
             }
         }
     }
@@ -205,14 +205,14 @@ impl Fetcher {
     }
 
     async fn take_in(&mut self, fetched: Fetched) -> Result<Vec<ConsumerRecord>, ClientError> {
-        let Fetched { leader, generation, seen, mut asked, answer } = fetched;
+        let Fetched { leader, generation, seen, mut asked, response: reply } = fetched;
         self.busy.remove(&leader);
         // An answer says nothing about a partition whose position has moved since.
         asked.retain(|at, position| self.assigned.get(at).is_some_and(|partition| partition.position == *position));
         if generation != self.generation || asked.is_empty() {
             return Ok(Vec::new());
         }
-        match answer {
+        match reply {
             Ok(LeaderResponse::Records(response)) => self.take_records(response, &asked, seen).await,
             Ok(LeaderResponse::Offsets(offsets)) => {
                 let mut failed = None;
@@ -291,7 +291,7 @@ impl Fetcher {
                 if let Some(bytes) = data.records.filter(|bytes| !bytes.is_empty()) {
                     let aborted = data.aborted_transactions.unwrap_or_default();
                     let (read, next) =
-                        response::records_within(&at, bytes.into_contiguous(), from, aborted, &mut self.room)?;
+                        response::records_within(&at, bytes.into_contiguous(), from, aborted, &mut self.space)?;
                     partition.position = Position::Offset(next);
                     records.extend(read);
                 }
@@ -345,11 +345,11 @@ async fn ask(
 ) -> Fetched {
     let seen = client.metadata().version;
     let asked = partitions.iter().map(|p| (p.at.clone(), p.position)).collect();
-    let answer = match partitions.iter().any(|p| matches!(p.position, Position::Ask(_))) {
+    let response = match partitions.iter().any(|p| matches!(p.position, Position::Ask(_))) {
         true => ask_offsets(&client, &options, leader, &partitions).await.map(LeaderResponse::Offsets),
         false => fetch(&client, &options, leader, &partitions).await.map(LeaderResponse::Records),
     };
-    Fetched { leader, generation, seen, asked, answer }
+    Fetched { leader, generation, seen, asked, response }
 }
 
 async fn ask_offsets(
@@ -377,9 +377,9 @@ async fn ask_offsets(
             .collect(),
         ..ListOffsetsRequest::default()
     };
-    let answer = client.connection(leader, Lane::Fetch).await?.request(&request, LIST_OFFSETS_VERSION).await?;
+    let response = client.connection(leader, Lane::Fetch).await?.request(&request, LIST_OFFSETS_VERSION).await?;
     let mut offsets = Vec::new();
-    for topic in answer.topics {
+    for topic in response.topics {
         let name: Arc<str> = Arc::from(topic.name.as_str());
         offsets.extend(
             topic
@@ -433,6 +433,6 @@ async fn fetch(
             .collect(),
         ..FetchRequest::default()
     };
-    let patience = options.max_wait + client.options().request_timeout;
-    client.connection(leader, Lane::Fetch).await?.request_slow(&request, FETCH_VERSION, patience).await
+    let max_wait = options.max_wait + client.options().request_timeout;
+    client.connection(leader, Lane::Fetch).await?.request_slow(&request, FETCH_VERSION, max_wait).await
 }

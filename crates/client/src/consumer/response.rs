@@ -24,19 +24,19 @@ pub(crate) fn records_of(
     records_within(at, bytes, from, aborted, &mut { usize::MAX })
 }
 
-/// Like [`records_of`], but stops when the unpacked records have used up `room`, in bytes.
+/// Like [`records_of`], but stops when the unpacked records have used up `space`, in bytes.
 pub(super) fn records_within(
     at: &TopicPartition,
     bytes: Bytes,
     from: i64,
     aborted: Vec<AbortedTransaction>,
-    room: &mut usize,
+    space: &mut usize,
 ) -> Result<(Vec<ConsumerRecord>, i64), ClientError> {
     let mut records = Vec::new();
     let mut next = from;
     let mut aborted = Aborted::new(aborted);
     for batch in split_batches(bytes, true) {
-        if *room == 0 {
+        if *space == 0 {
             break;
         }
         let unreadable = |error| ClientError::Batch { partition: at.to_string(), offset: next, error };
@@ -45,7 +45,7 @@ pub(super) fn records_within(
         let is_aborted = aborted.takes(&batch).map_err(unreadable)?;
         if !batch.is_control()
             && !is_aborted
-            && let Some(left_out) = read_batch(at, &batch, from, &mut records, room).map_err(unreadable)?
+            && let Some(left_out) = read_batch(at, &batch, from, &mut records, space).map_err(unreadable)?
         {
             return Ok((records, left_out));
         }
@@ -93,7 +93,7 @@ fn read_batch(
     batch: &RecordBatch,
     from: i64,
     records: &mut Vec<ConsumerRecord>,
-    room: &mut usize,
+    space: &mut usize,
 ) -> Result<Option<i64>, BatchError> {
     let (leader_epoch, is_log_append_time) =
         (batch.header().partition_leader_epoch.0, batch.header().is_log_append_time());
@@ -102,7 +102,7 @@ fn read_batch(
         if record.offset < from {
             continue;
         }
-        if *room == 0 {
+        if *space == 0 {
             return Ok(Some(record.offset));
         }
         let headers = record.headers.into_iter();
@@ -117,7 +117,7 @@ fn read_batch(
             value: record.value,
             headers: headers.map(|h| (String::from_utf8_lossy(&h.key).into_owned(), h.value)).collect(),
         };
-        *room = room.saturating_sub(size_in_batch(&record.key, &record.value, &record.headers));
+        *space = space.saturating_sub(size_in_batch(&record.key, &record.value, &record.headers));
         records.push(record);
     }
     Ok(None)
@@ -152,10 +152,10 @@ mod tests {
     }
 
     #[test]
-    fn the_position_stays_at_the_first_record_without_room() {
+    fn the_position_stays_at_the_first_record_without_space() {
         let bytes = Bytes::from([batch(0, &["a", "b", "c"]), batch(3, &["d"])].concat());
-        for (from, mut room, expected) in [(0, 0, 0), (0, 1, 1), (0, 30, 2), (2, 1, 3), (1, 1_000, 4)] {
-            let (records, next) = records_within(&at(), bytes.clone(), from, Vec::new(), &mut room).unwrap();
+        for (from, mut space, expected) in [(0, 0, 0), (0, 1, 1), (0, 30, 2), (2, 1, 3), (1, 1_000, 4)] {
+            let (records, next) = records_within(&at(), bytes.clone(), from, Vec::new(), &mut space).unwrap();
             assert_eq!((from + records.len() as i64, next), (expected, expected));
         }
     }

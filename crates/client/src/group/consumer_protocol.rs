@@ -64,12 +64,12 @@ impl Membership {
             topic_partitions: Some(owned.collect()),
             ..self.consumer_heartbeat(epoch)
         };
-        let answer = self.coordinator().await?.request(&request, VERSION).await?;
-        check(answer.error_code, answer.error_message.as_deref(), || format!("group {}", self.options.group_id))?;
-        self.generation_id = answer.member_epoch;
+        let response = self.coordinator().await?.request(&request, VERSION).await?;
+        check(response.error_code, response.error_message.as_deref(), || format!("group {}", self.options.group_id))?;
+        self.generation_id = response.member_epoch;
         self.options.heartbeat_interval =
-            Duration::from_millis(answer.heartbeat_interval_ms.max(1).unsigned_abs().into());
-        if let Some(assignment) = answer.assignment {
+            Duration::from_millis(response.heartbeat_interval_ms.max(1).unsigned_abs().into());
+        if let Some(assignment) = response.assignment {
             let topics = assignment.topic_partitions.into_iter().filter(|topic| !topic.partitions.is_empty());
             self.server_assignment.target = topics.map(|topic| (topic.topic_id, topic.partitions)).collect();
             self.server_assignment.target.values_mut().for_each(|partitions| partitions.sort_unstable());

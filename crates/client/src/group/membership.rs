@@ -77,8 +77,8 @@ impl Membership {
     pub async fn join(&mut self, topics: &[Arc<str>]) -> Result<Vec<TopicPartition>, ClientError> {
         // The answer comes when all other members have joined, which may take their whole rebalance
         // timeout.
-        let patience = self.client.options().api_timeout + self.options.rebalance_timeout;
-        let mut retry = Retry::new(self.client.options(), patience);
+        let max_wait = self.client.options().api_timeout + self.options.rebalance_timeout;
+        let mut retry = Retry::new(self.client.options(), max_wait);
         loop {
             let joined = match self.options.protocol {
                 GroupProtocol::Classic(assignor) => self.try_join(topics, assignor).await,
@@ -125,8 +125,8 @@ impl Membership {
             protocol_name: joined.protocol_name.clone(),
             assignments,
         };
-        let patience = self.options.rebalance_timeout + self.client.options().request_timeout;
-        let synced = connection.request_slow(&request, SYNC_GROUP_VERSION, patience).await?;
+        let max_wait = self.options.rebalance_timeout + self.client.options().request_timeout;
+        let synced = connection.request_slow(&request, SYNC_GROUP_VERSION, max_wait).await?;
         check(synced.error_code, None, || format!("joining group {}", self.options.group_id))?;
         Ok(decode_assignment(synced.assignment)?)
     }
@@ -154,8 +154,8 @@ impl Membership {
             }],
             reason: None,
         };
-        let patience = self.options.rebalance_timeout + self.client.options().request_timeout;
-        connection.request_slow(&request, JOIN_GROUP_VERSION, patience).await
+        let max_wait = self.options.rebalance_timeout + self.client.options().request_timeout;
+        connection.request_slow(&request, JOIN_GROUP_VERSION, max_wait).await
     }
 
     /// The leader's task: assigns partitions to all members.
@@ -234,8 +234,8 @@ impl Membership {
             member_id: Str::copy_from(&self.member_id),
             group_instance_id: self.instance_id(),
         };
-        let answer = self.coordinator().await?.request(&request, HEARTBEAT_VERSION).await?;
-        check(answer.error_code, None, || format!("group {}", self.options.group_id))
+        let response = self.coordinator().await?.request(&request, HEARTBEAT_VERSION).await?;
+        check(response.error_code, None, || format!("group {}", self.options.group_id))
     }
 
     /// Leaves the group. Otherwise the coordinator notices it only after the session timeout.

@@ -61,11 +61,11 @@ impl Membership {
             require_stable: true,
             ..OffsetFetchRequest::default()
         };
-        let answer = self.coordinator().await?.request(&request, OFFSET_FETCH_VERSION).await?;
+        let response = self.coordinator().await?.request(&request, OFFSET_FETCH_VERSION).await?;
         let what = || format!("committed offsets of group {}", self.options.group_id);
-        check(answer.error_code, None, what)?;
+        check(response.error_code, None, what)?;
         let mut committed = BTreeMap::new();
-        for topic in &answer.topics {
+        for topic in &response.topics {
             let name: Arc<str> = Arc::from(topic.name.as_str());
             for partition in &topic.partitions {
                 check(partition.error_code, None, what)?;
@@ -124,8 +124,8 @@ impl Membership {
             GroupProtocol::Classic(_) => CLASSIC_COMMIT_VERSION,
             GroupProtocol::Consumer(_) => OFFSET_COMMIT_VERSION,
         };
-        let answer = self.coordinator().await?.request(request, version).await?;
-        for topic in &answer.topics {
+        let response = self.coordinator().await?.request(request, version).await?;
+        for topic in &response.topics {
             for partition in &topic.partitions {
                 let what = || format!("committing offset of {}-{}", topic.name, partition.partition_index);
                 // The topic was deleted, and its offsets with it.

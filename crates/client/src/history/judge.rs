@@ -25,7 +25,7 @@ pub(super) fn judge_log(sent: &Sent, found: &[Found]) -> Verdict {
         let mut furthest = None;
         for (name, outcome) in records {
             let place = places.get(&(*partition, name.as_str()));
-            if *outcome != Outcome::Refused {
+            if *outcome != Outcome::Rejected {
                 explained.insert((*partition, name));
             }
             let Outcome::Acked(offset) = outcome else { continue };

@@ -19,7 +19,7 @@ pub enum Outcome {
     /// Unknown: the record may be in the log or not.
     Unknown,
     /// Refused for good. The record must not be in the log.
-    Refused,
+    Rejected,
     /// Acknowledged, with the offset if the broker returned one.
     Acked(Option<i64>),
 }
@@ -89,7 +89,7 @@ impl History {
         self.sent.iter().flat_map(|(partition, records)| {
             records.iter().filter_map(|(name, outcome)| match outcome {
                 Outcome::Acked(offset) => Some((*partition, name.as_str(), *offset)),
-                Outcome::Unknown | Outcome::Refused => None,
+                Outcome::Unknown | Outcome::Rejected => None,
             })
         })
     }

@@ -21,7 +21,7 @@ fn owned(names: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn tells_lost_doubled_and_swapped_apart() {
+fn tells_lost_duplicated_and_swapped_apart() {
     let mut history = history(&["a", "b"]);
     history.send(0, "unknown outcome");
     history.ack(0, "c");
@@ -62,13 +62,13 @@ fn a_record_beyond_the_end_of_the_log_is_unseen_one_before_it_lost() {
 }
 
 #[test]
-fn unknown_outcomes_are_counted_apart_and_refused_ones_must_not_be_there() {
+fn unknown_outcomes_are_counted_apart_and_rejected_ones_must_not_be_there() {
     let mut history = history(&["a"]);
     history.send(0, "b");
     history.send(0, "c");
     history.send(0, "d");
-    history.settle("d", Outcome::Refused);
-    history.settle("never sent", Outcome::Refused);
+    history.settle("d", Outcome::Rejected);
+    history.settle("never sent", Outcome::Rejected);
     let there = found(&["a", "b"]);
     assert!(history.judge(&there).is_clean());
     assert_eq!(history.indeterminate(&there), Indeterminate { present: 1, absent: 1 });

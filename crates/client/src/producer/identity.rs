@@ -95,8 +95,8 @@ impl IdentitySource {
             producer_epoch: ProducerEpoch::NONE.0,
             ..InitProducerIdRequest::default()
         };
-        let answer = self.client.any_connection().await?.request(&request, INIT_PRODUCER_ID_VERSION).await?;
-        check(answer.error_code, None, || "a producer id".to_owned())?;
-        Ok(Identity { id: ProducerId(answer.producer_id), epoch: ProducerEpoch(answer.producer_epoch) })
+        let response = self.client.any_connection().await?.request(&request, INIT_PRODUCER_ID_VERSION).await?;
+        check(response.error_code, None, || "a producer id".to_owned())?;
+        Ok(Identity { id: ProducerId(response.producer_id), epoch: ProducerEpoch(response.producer_epoch) })
     }
 }

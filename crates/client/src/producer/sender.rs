@@ -258,18 +258,18 @@ impl PartitionSender {
             let connection = self.client.connection(leader, Lane::Ordinary).await?;
             let request = self.request(bytes);
             if self.options.acks == Acks::None {
-                connection.send_unanswered(&request, version).await?;
+                connection.send_without_response(&request, version).await?;
                 return Ok(None);
             }
             // The broker answers within the request's own timeout; beyond it the connection is dead.
             let left = retry.deadline().saturating_duration_since(Instant::now());
-            let patience =
+            let max_wait =
                 (self.options.request_timeout + Duration::from_secs(1)).min(left.max(Duration::from_secs(1)));
-            connection.request_slow(&request, version, patience).await.map(Some)
+            connection.request_slow(&request, version, max_wait).await.map(Some)
         };
         match sent.await {
             Ok(None) => Attempt::Acked(None),
-            Ok(Some(answer)) => self.judge(answer, attempts, seen).await,
+            Ok(Some(response)) => self.judge(response, attempts, seen).await,
             Err(error) if error.is_retriable() => {
                 // The connection is gone; the metadata may already name another leader.
                 let fresh = self.client.refresh(seen, &[&self.topic]).await;
@@ -300,8 +300,8 @@ impl PartitionSender {
         }
     }
 
-    async fn judge(&mut self, answer: ProduceResponse, attempts: u32, seen: u64) -> Attempt {
-        let ProduceResponse { mut responses, node_endpoints, .. } = answer;
+    async fn judge(&mut self, response: ProduceResponse, attempts: u32, seen: u64) -> Attempt {
+        let ProduceResponse { mut responses, node_endpoints, .. } = response;
         let Some(partition) = responses.pop().and_then(|mut topic| topic.partition_responses.pop()) else {
             return self.look_again(seen, ErrorCode::UnknownServerError).await;
         };

@@ -68,27 +68,27 @@ impl Membership {
     ///
     /// # Errors
     /// The coordinator refuses the member for good.
-    pub fn answered(
+    pub fn responded(
         &mut self,
         now: Instant,
-        answer: Result<ShareGroupHeartbeatResponse, ClientError>,
+        response: Result<ShareGroupHeartbeatResponse, ClientError>,
         pause: Duration,
     ) -> Result<(), ClientError> {
         self.is_asking = false;
         self.due = now + pause;
-        let answer = answer.and_then(|answer| {
-            check(answer.error_code, answer.error_message.as_deref(), || "joining the share group".to_owned())?;
-            Ok(answer)
+        let response = response.and_then(|response| {
+            check(response.error_code, response.error_message.as_deref(), || "joining the share group".to_owned())?;
+            Ok(response)
         });
         if self.epoch == LEAVING {
-            self.may_be_known = answer.is_err_and(|error| error.is_retriable());
+            self.may_be_known = response.is_err_and(|error| error.is_retriable());
             return Ok(());
         }
-        match answer {
-            Ok(answer) => {
-                self.epoch = answer.member_epoch;
-                self.due = now + Duration::from_millis(answer.heartbeat_interval_ms.max(1).unsigned_abs().into());
-                if let Some(assignment) = answer.assignment {
+        match response {
+            Ok(response) => {
+                self.epoch = response.member_epoch;
+                self.due = now + Duration::from_millis(response.heartbeat_interval_ms.max(1).unsigned_abs().into());
+                if let Some(assignment) = response.assignment {
                     let topics = assignment.topic_partitions.into_iter();
                     let partitions = topics.flat_map(|topic| {
                         let topic_id = TopicId(topic.topic_id);
@@ -130,21 +130,21 @@ mod tests {
             assignment: Some(Assignment { topic_partitions }),
             ..Default::default()
         };
-        member.answered(now, Ok(joined), pause).unwrap();
+        member.responded(now, Ok(joined), pause).unwrap();
         assert_eq!((member.assignment().len(), member.due), (2, now + Duration::from_secs(5)));
         let next = member.heartbeat("g", &["t".into()]);
         assert_eq!((next.member_epoch, next.subscribed_topic_names), (4, None));
-        let refusal = |code: ErrorCode| ShareGroupHeartbeatResponse { error_code: code.code(), ..Default::default() };
-        member.answered(now, Ok(refusal(ErrorCode::NotCoordinator)), pause).unwrap();
+        let rejection = |code: ErrorCode| ShareGroupHeartbeatResponse { error_code: code.code(), ..Default::default() };
+        member.responded(now, Ok(rejection(ErrorCode::NotCoordinator)), pause).unwrap();
         assert_eq!((member.assignment().len(), member.due), (2, now + pause));
-        member.answered(now, Ok(refusal(ErrorCode::UnknownMemberId)), pause).unwrap();
+        member.responded(now, Ok(rejection(ErrorCode::UnknownMemberId)), pause).unwrap();
         assert_eq!((member.assignment().len(), member.epoch, member.may_be_known), (0, JOINING, false));
-        assert!(member.answered(now, Ok(refusal(ErrorCode::GroupAuthorizationFailed)), pause).is_err());
+        assert!(member.responded(now, Ok(rejection(ErrorCode::GroupAuthorizationFailed)), pause).is_err());
         member.heartbeat("g", &[]);
         assert!(member.leave("g").is_some(), "the answer may have been lost");
-        member.answered(now, Ok(refusal(ErrorCode::NotCoordinator)), pause).unwrap();
+        member.responded(now, Ok(rejection(ErrorCode::NotCoordinator)), pause).unwrap();
         assert_eq!(member.leave("g").unwrap().member_epoch, LEAVING);
-        member.answered(now, Ok(ShareGroupHeartbeatResponse::default()), pause).unwrap();
+        member.responded(now, Ok(ShareGroupHeartbeatResponse::default()), pause).unwrap();
         assert!(member.leave("g").is_none());
     }
 }

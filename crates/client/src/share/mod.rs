@@ -6,8 +6,8 @@
 //! broker), `acknowledgements`.
 
 mod acknowledgements;
-mod answer;
 mod membership;
+mod response;
 mod session;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -142,12 +142,12 @@ impl ShareConsumer {
             let deadline = Instant::now() + timeout;
             loop {
                 let wake = self.send_requests(Instant::now()).min(deadline);
-                let answer = tokio::select! {
-                    Some(answer) = self.requests.join_next() => answer.ok(),
+                let response = tokio::select! {
+                    Some(response) = self.requests.join_next() => response.ok(),
                     () = tokio::time::sleep_until(wake) => None,
                 };
-                let records = match answer {
-                    Some(answer) => self.take(answer)?,
+                let records = match response {
+                    Some(response) => self.take(response)?,
                     None => Vec::new(),
                 };
                 if !records.is_empty() || Instant::now() >= deadline {
@@ -191,10 +191,10 @@ impl ShareConsumer {
             let Some(request) = session.close(&self.options.group_id, &member) else { continue };
             let (client, broker) = (self.client.clone(), *broker);
             self.requests.spawn(boxed(async move {
-                let answer = async {
+                let response = async {
                     client.connection(broker, Lane::Fetch).await?.request(&request, ACKNOWLEDGE_VERSION).await
                 };
-                FinishedRequest::Acknowledge(broker, answer.await)
+                FinishedRequest::Acknowledge(broker, response.await)
             }));
         }
         let mut next = Instant::now();
@@ -206,19 +206,19 @@ impl ShareConsumer {
         }
         self.finish_requests(deadline).await;
         for broker in self.sessions.keys().copied().collect::<Vec<_>>() {
-            let unanswered = ClientError::Connection {
+            let pending = ClientError::Connection {
                 address: format!("broker {broker}"),
                 cause: "no response in time".to_owned(),
             };
-            self.lose_session(broker, &unanswered);
+            self.lose_session(broker, &pending);
         }
         self.settled
     }
 
     async fn finish_requests(&mut self, deadline: Instant) {
-        while let Ok(Some(answer)) = tokio::time::timeout_at(deadline, self.requests.join_next()).await {
-            if let Ok(answer) = answer
-                && let Err(error) = self.take(answer)
+        while let Ok(Some(response)) = tokio::time::timeout_at(deadline, self.requests.join_next()).await {
+            if let Ok(response) = response
+                && let Err(error) = self.take(response)
             {
                 tracing::debug!(%error, "leaving the share group");
             }
@@ -259,13 +259,13 @@ impl ShareConsumer {
             }
             let request = session.fetch(&self.options, &member, partitions);
             let (client, broker) = (self.client.clone(), *broker);
-            let patience = self.client.options().request_timeout + self.options.max_wait;
+            let max_wait = self.client.options().request_timeout + self.options.max_wait;
             self.requests.spawn(boxed(async move {
-                let answer = async {
+                let response = async {
                     let connection = client.connection(broker, Lane::Fetch).await?;
-                    connection.request_slow(&request, FETCH_VERSION, patience).await
+                    connection.request_slow(&request, FETCH_VERSION, max_wait).await
                 };
-                FinishedRequest::Fetch(broker, answer.await)
+                FinishedRequest::Fetch(broker, response.await)
             }));
         }
         next
@@ -298,8 +298,8 @@ impl ShareConsumer {
         let group = Coordinated::Group(self.options.group_id.clone());
         let mut coordinator = Coordinator::new(self.client.clone(), group, Lane::Group);
         self.requests.spawn(boxed(async move {
-            let answer = async { coordinator.connection().await?.request(&request, membership::VERSION).await };
-            FinishedRequest::Heartbeat(answer.await)
+            let response = async { coordinator.connection().await?.request(&request, membership::VERSION).await };
+            FinishedRequest::Heartbeat(response.await)
         }));
     }
 

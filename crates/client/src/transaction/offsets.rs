@@ -47,7 +47,7 @@ impl Session {
                 producer_epoch: epoch.0,
                 group_id: group_id.clone(),
             };
-            self.ask(&request, ADD_OFFSETS_VERSION, |answer| answer.error_code).await?;
+            self.ask(&request, ADD_OFFSETS_VERSION, |response| response.error_code).await?;
         }
         let request = TxnOffsetCommitRequest {
             transactional_id: self.transactional_id.clone(),
@@ -84,7 +84,7 @@ fn topics(offsets: &BTreeMap<TopicPartition, i64>) -> Vec<TxnOffsetCommitRequest
     topics.into_iter().map(topic).collect()
 }
 
-fn first_error(answer: &TxnOffsetCommitResponse) -> i16 {
-    let mut codes = answer.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.error_code);
+fn first_error(response: &TxnOffsetCommitResponse) -> i16 {
+    let mut codes = response.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.error_code);
     codes.find(|code| *code != 0).unwrap_or_default()
 }

@@ -60,9 +60,9 @@ impl Session {
             producer_epoch: epoch.0,
             ..InitProducerIdRequest::default()
         };
-        let answer = self.ask(&request, INIT_PRODUCER_ID_VERSION, |answer| answer.error_code).await?;
+        let response = self.ask(&request, INIT_PRODUCER_ID_VERSION, |response| response.error_code).await?;
         let has_epochs = self.has_epochs().await?;
-        let identity = Identity { id: ProducerId(answer.producer_id), epoch: ProducerEpoch(answer.producer_epoch) };
+        let identity = Identity { id: ProducerId(response.producer_id), epoch: ProducerEpoch(response.producer_epoch) };
         self.identity.set(identity, has_epochs);
         Ok(())
     }
@@ -74,8 +74,9 @@ impl Session {
             client_software_version: Str::from(env!("CARGO_PKG_VERSION")),
             ..ApiVersionsRequest::default()
         };
-        let answer: ApiVersionsResponse = self.ask(&request, API_VERSIONS_VERSION, |answer| answer.error_code).await?;
-        let level = answer.finalized_features.iter().find(|feature| feature.name == *TRANSACTION_VERSION);
+        let response: ApiVersionsResponse =
+            self.ask(&request, API_VERSIONS_VERSION, |response| response.error_code).await?;
+        let level = response.finalized_features.iter().find(|feature| feature.name == *TRANSACTION_VERSION);
         Ok(level.is_some_and(|level| level.max_version_level >= EPOCHS_FROM))
     }
 
@@ -95,7 +96,7 @@ impl Session {
             let results = topics.iter().flat_map(|topic| &topic.results_by_partition);
             results.map(|result| result.partition_error_code).find(|code| *code != 0).unwrap_or_default()
         };
-        self.ask(&request, ADD_PARTITIONS_VERSION, |answer| code(&answer.results_by_topic)).await.map(drop)
+        self.ask(&request, ADD_PARTITIONS_VERSION, |response| code(&response.results_by_topic)).await.map(drop)
     }
 
     /// Commits or aborts.
@@ -108,10 +109,10 @@ impl Session {
             committed,
         };
         if !self.identity.has_epochs() {
-            return self.ask(&request, END_TXN_PLAIN_VERSION, |answer| answer.error_code).await.map(drop);
+            return self.ask(&request, END_TXN_PLAIN_VERSION, |response| response.error_code).await.map(drop);
         }
-        let answer = self.ask(&request, END_TXN_VERSION, |answer| answer.error_code).await?;
-        let next = Identity { id: ProducerId(answer.producer_id), epoch: ProducerEpoch(answer.producer_epoch) };
+        let response = self.ask(&request, END_TXN_VERSION, |response| response.error_code).await?;
+        let next = Identity { id: ProducerId(response.producer_id), epoch: ProducerEpoch(response.producer_epoch) };
         self.identity.set(next, true);
         Ok(())
     }
@@ -140,11 +141,11 @@ pub(super) async fn ask<R: Request>(
     let what = || format!("{} of {transactional_id}", R::KEY.name());
     let mut retry = Retry::new(client.options(), client.options().api_timeout);
     loop {
-        let answer = match coordinator.connection().await {
+        let response = match coordinator.connection().await {
             Ok(connection) => connection.request(request, highest).await,
             Err(error) => Err(error),
         };
-        match answer.and_then(|answer| check(code(&answer), None, what).map(|()| answer)) {
+        match response.and_then(|response| check(code(&response), None, what).map(|()| response)) {
             Err(error) if error.is_retriable() => {
                 coordinator.failed(&error);
                 retry.pause(|| error.to_string()).await?;

@@ -31,9 +31,9 @@ pub enum Reaction {
     /// The connection breaks at once.
     HangUp,
     /// It is appended, and the answer is an error.
-    AppendAndRefuse(ErrorCode),
+    AppendAndReject(ErrorCode),
     /// It is not appended, and the answer is an error.
-    Refuse(ErrorCode),
+    Reject(ErrorCode),
 }
 
 #[derive(Default)]
@@ -46,7 +46,7 @@ struct State {
     duplicates_dropped: u32,
     produce_requests: u32,
     /// How many more answers about topics say that they are unknown.
-    unknown_answers: u32,
+    unknown_responses: u32,
     has_not_joined: bool,
 }
 
@@ -71,9 +71,9 @@ impl FakeBroker {
         FakeBroker { address, state }
     }
 
-    /// Lets the next `answers` about topics say that they are unknown, as a broker does that has not heard of a new one.
-    pub fn does_not_know_topics(&self, answers: u32) {
-        self.state.lock().unwrap().unknown_answers = answers;
+    /// Lets the next `responses` about topics say that they are unknown, as a broker does that has not heard of a new one.
+    pub fn does_not_know_topics(&self, responses: u32) {
+        self.state.lock().unwrap().unknown_responses = responses;
     }
 
     /// Lets it answer as a broker that has started, but not joined its cluster: it knows of no brokers.
@@ -113,46 +113,46 @@ async fn serve(mut stream: TcpStream, address: SocketAddr, state: Arc<Mutex<Stat
         stream.read_exact(&mut frame).await.unwrap();
         let mut reader = Reader::new(frame.into());
         let header = RequestHeader::decode(&mut reader).unwrap();
-        let answer = match ApiKey::from_code(header.api_key).unwrap() {
+        let response = match ApiKey::from_code(header.api_key).unwrap() {
             ApiKey::ApiVersions => reply(&header, &api_versions()),
             ApiKey::Metadata => {
                 let request = MetadataRequest::decode(&mut reader, header.api_version).unwrap();
                 let asks_for_topics = request.topics.as_ref().is_none_or(|topics| !topics.is_empty());
-                let mut answer = metadata(address);
+                let mut response = metadata(address);
                 let mut state = state.lock().unwrap();
-                if asks_for_topics && state.unknown_answers > 0 {
-                    state.unknown_answers -= 1;
-                    answer.topics[0].error_code = ErrorCode::UnknownTopicOrPartition.code();
-                    answer.topics[0].partitions.clear();
+                if asks_for_topics && state.unknown_responses > 0 {
+                    state.unknown_responses -= 1;
+                    response.topics[0].error_code = ErrorCode::UnknownTopicOrPartition.code();
+                    response.topics[0].partitions.clear();
                 }
                 if state.has_not_joined {
-                    answer.brokers.clear();
+                    response.brokers.clear();
                 }
-                reply(&header, &answer)
+                reply(&header, &response)
             }
             ApiKey::InitProducerId => {
                 let mut state = state.lock().unwrap();
                 state.producer_ids += 1;
-                let answer = InitProducerIdResponse { producer_id: state.producer_ids, ..Default::default() };
-                reply(&header, &answer)
+                let response = InitProducerIdResponse { producer_id: state.producer_ids, ..Default::default() };
+                reply(&header, &response)
             }
             ApiKey::Produce => {
                 let request = ProduceRequest::decode(&mut reader, header.api_version).unwrap();
                 match produce(&request, &mut state.lock().unwrap()) {
-                    Some(answer) => reply(&header, &answer),
+                    Some(response) => reply(&header, &response),
                     None => return,
                 }
             }
             ApiKey::ListOffsets => reply(&header, &list_offsets(&mut state.lock().unwrap())),
             other => panic!("not served: {other:?}"),
         };
-        stream.write_all(&answer.into_contiguous()).await.unwrap();
+        stream.write_all(&response.into_contiguous()).await.unwrap();
     }
 }
 
-fn reply<M: Message>(header: &RequestHeader, answer: &M) -> Frame {
+fn reply<M: Message>(header: &RequestHeader, response: &M) -> Frame {
     let key = ApiKey::from_code(header.api_key).unwrap();
-    encode_response(key, header.api_version, header.correlation_id, answer).unwrap()
+    encode_response(key, header.api_version, header.correlation_id, response).unwrap()
 }
 
 fn api_versions() -> ApiVersionsResponse {
@@ -181,7 +181,7 @@ fn metadata(address: SocketAddr) -> MetadataResponse {
 
 fn list_offsets(state: &mut State) -> ListOffsetsResponse {
     let code = match state.script.pop_front() {
-        Some(Reaction::Refuse(code)) => code,
+        Some(Reaction::Reject(code)) => code,
         _ => ErrorCode::None,
     };
     let partitions = vec![ListOffsetsPartitionResponse { error_code: code.code(), ..Default::default() }];
@@ -201,11 +201,11 @@ fn produce(request: &ProduceRequest, state: &mut State) -> Option<ProduceRespons
             return None;
         }
         Reaction::HangUp => return None,
-        Reaction::AppendAndRefuse(code) => {
+        Reaction::AppendAndReject(code) => {
             append(&batch, state);
             code
         }
-        Reaction::Refuse(code) => code,
+        Reaction::Reject(code) => code,
     };
     let partition = PartitionProduceResponse { error_code: code.code(), ..Default::default() };
     let topic =

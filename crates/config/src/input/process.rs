@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_that_is_not_text_is_refused_with_advice() {
+    fn a_file_that_is_not_text_is_rejected_with_advice() {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(file.path(), [0; 8]).unwrap();
         assert!(read_text(file.path()).unwrap_err().to_string().contains("UTF-8"));

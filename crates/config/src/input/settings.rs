@@ -216,7 +216,7 @@ impl Settings {
     }
 
     /// The error that reports the key's present value as not allowed.
-    pub fn refuse<T>(&self, key: impl NodeKey<T>, allowed: impl Into<String>) -> ConfigError {
+    pub fn reject<T>(&self, key: impl NodeKey<T>, allowed: impl Into<String>) -> ConfigError {
         let from = self.source(key).cloned().unwrap_or(Source::Default);
         self.bad(key.as_str(), self.raw(key).unwrap_or_default(), from, allowed.into())
     }
@@ -290,7 +290,7 @@ impl Settings {
     }
 
     pub fn out_of_range<T>(&self, key: impl NodeKey<T>) -> ConfigError {
-        self.refuse(key, "an integer in range")
+        self.reject(key, "an integer in range")
     }
 
     pub fn flag(&self, setting: Setting<bool>) -> bool {

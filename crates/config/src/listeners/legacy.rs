@@ -21,9 +21,9 @@ impl LegacyAddress {
             return Ok(LegacyAddress::default());
         }
         let host = settings.text(node::HOST_NAME).map(|text| {
-            parse_host(text).ok_or_else(|| settings.refuse(node::HOST_NAME, "a host name or address, without a port"))
+            parse_host(text).ok_or_else(|| settings.reject(node::HOST_NAME, "a host name or address, without a port"))
         });
-        let port = settings.text(node::PORT).map(|text| text.parse().map_err(|_| settings.refuse(node::PORT, A_PORT)));
+        let port = settings.text(node::PORT).map(|text| text.parse().map_err(|_| settings.reject(node::PORT, A_PORT)));
         Ok(LegacyAddress { host: host.transpose()?.filter(|host| !is_wildcard(host)), port: port.transpose()? })
     }
 }

@@ -76,7 +76,7 @@ impl ListenerMap {
             defaults::controller_listener(settings, (&roles, name), (&listeners, &configured), || own_host(true))
         });
         listeners.extend(added.clone());
-        refuse_repeats(settings, &listeners)?;
+        reject_repeats(settings, &listeners)?;
         let mut protocols = Protocols::derive(settings, &controller_names)?;
         for listener in &listeners {
             protocols.require(settings, &listener.name)?;
@@ -235,29 +235,29 @@ fn configured_listeners(
 }
 
 fn parse_list(settings: &Settings, key: Setting<List>) -> Result<Vec<Endpoint>, ConfigError> {
-    let refuse = |text: &str| {
+    let reject = |text: &str| {
         // Most often only the name is missing.
         let example = match parse_host_port(text) {
             Some(_) => format!("PLAINTEXT://{text}"),
             None if key.name() == node::LISTENERS.name() => "PLAINTEXT://:9092,CONTROLLER://:9093".to_owned(),
             None => "PLAINTEXT://localhost:9092".to_owned(),
         };
-        settings.refuse(key, format!("a list of NAME://host:port, as in {example}"))
+        settings.reject(key, format!("a list of NAME://host:port, as in {example}"))
     };
-    settings.list(key).into_iter().map(|text| Endpoint::parse(text).ok_or_else(|| refuse(text))).collect()
+    settings.list(key).into_iter().map(|text| Endpoint::parse(text).ok_or_else(|| reject(text))).collect()
 }
 
-fn refuse_repeats(settings: &Settings, listeners: &[Endpoint]) -> Result<(), ConfigError> {
+fn reject_repeats(settings: &Settings, listeners: &[Endpoint]) -> Result<(), ConfigError> {
     for (i, listener) in listeners.iter().enumerate() {
         for earlier in &listeners[..i] {
             if earlier.name == listener.name {
                 return Err(
-                    settings.refuse(node::LISTENERS, format!("each name once; {} is listed twice", listener.name))
+                    settings.reject(node::LISTENERS, format!("each name once; {} is listed twice", listener.name))
                 );
             }
             if earlier.port == listener.port && listener.port != 0 && earlier.host == listener.host {
                 return Err(
-                    settings.refuse(node::LISTENERS, format!("each port once; {} is listed twice", listener.port))
+                    settings.reject(node::LISTENERS, format!("each port once; {} is listed twice", listener.port))
                 );
             }
         }
@@ -281,22 +281,22 @@ fn check_roles(
         });
     }
     if roles.controller && controllers.is_empty() {
-        return Err(settings.refuse(
+        return Err(settings.reject(
             node::LISTENERS,
             format!("a listener of controller.listener.names ({names}) too, because process.roles has controller"),
         ));
     }
     if !roles.controller && !controllers.is_empty() {
-        return Err(settings.refuse(
+        return Err(settings.reject(
             node::LISTENERS,
             format!("no listener of controller.listener.names ({names}), because process.roles has no controller"),
         ));
     }
     if roles.broker && brokers.is_empty() {
-        return Err(settings.refuse(node::LISTENERS, "a listener for clients, as in PLAINTEXT://:9092".to_owned()));
+        return Err(settings.reject(node::LISTENERS, "a listener for clients, as in PLAINTEXT://:9092".to_owned()));
     }
     if !roles.broker && !brokers.is_empty() {
-        return Err(settings.refuse(
+        return Err(settings.reject(
             node::LISTENERS,
             format!("only listeners of controller.listener.names ({names}), because process.roles has no broker"),
         ));
@@ -321,7 +321,7 @@ fn inter_broker_listener(settings: &Settings, brokers: &[Endpoint], is_broker: b
         [only] if !settings.is_given(key) => Ok(only.name.clone()),
         _ => {
             let names: Vec<&str> = brokers.iter().map(|l| l.name.as_str()).collect();
-            Err(settings.refuse(
+            Err(settings.reject(
                 node::INTER_BROKER_LISTENER_NAME,
                 format!("one of this node's listeners: {}", names.join(", ")),
             ))
@@ -387,7 +387,7 @@ fn check_advertised(
     for entry in configured {
         if entry.is_wildcard() {
             let shown = &entry.host;
-            return Err(settings.refuse(
+            return Err(settings.reject(
                 key,
                 format!(
                     "a name or address clients can connect to for {}; {shown} stands for all addresses",
@@ -397,7 +397,7 @@ fn check_advertised(
         }
         let known = brokers.iter().any(|l| l.name == entry.name) || controller_names.contains(&entry.name);
         if !known {
-            return Err(settings.refuse(key, format!("only names of listeners; {} does not occur there", entry.name)));
+            return Err(settings.reject(key, format!("only names of listeners; {} does not occur there", entry.name)));
         }
     }
     for (i, entry) in advertised.iter().enumerate() {
@@ -405,7 +405,7 @@ fn check_advertised(
         if let Some(earlier) = advertised[..i].iter().find(same) {
             let what =
                 format!("an address of its own for each listener; {} and {} share one", earlier.name, entry.name);
-            return Err(settings.refuse(key, what));
+            return Err(settings.reject(key, what));
         }
     }
     Ok(())

@@ -17,10 +17,10 @@ pub(super) use endpoint::is_loopback;
 pub use endpoint::{Endpoint, VoterAddress, join_host_port, parse_host_port};
 pub(super) use map::RolesWanted;
 pub use map::{ControllerBinding, ListenerMap};
-pub use sasl::client_login;
+pub use sasl::client_credentials;
 #[cfg(test)]
 pub(super) use sasl::sasl_settings;
-pub use sasl::{NodeTraffic, is_generated, login, sasl_differences, sasl_server, trial_login};
+pub use sasl::{NodeTraffic, auth, is_generated, sasl_differences, sasl_server, trial_credentials};
 pub(super) use tls::check_effect;
 pub use tls::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
 pub(crate) use upgrade::has_earlier_data;

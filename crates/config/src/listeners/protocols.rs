@@ -41,7 +41,7 @@ impl Protocols {
                 (Some(SecurityProtocol::SaslPlaintext), SecurityProtocol::SaslSsl) => PreviousProtocol::SaslPlaintext,
                 _ => {
                     let allowed = "NAME:PLAINTEXT, or NAME:SASL_PLAINTEXT for a listener that has SASL_SSL now";
-                    return Err(settings.refuse(key, allowed));
+                    return Err(settings.reject(key, allowed));
                 }
             };
             protocols.previous.insert(name, previous);
@@ -67,7 +67,7 @@ impl Protocols {
     pub fn require(&self, settings: &Settings, name: &str) -> Result<SecurityProtocol, ConfigError> {
         let key = node::LISTENER_SECURITY_PROTOCOL_MAP;
         self.of(name).ok_or_else(|| match self.current.contains_key(name) {
-            true => settings.refuse(key, "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL for each listener"),
+            true => settings.reject(key, "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL for each listener"),
             false => ConfigError::Contradiction(format!(
                 "no security protocol is set for listener {name}: add {name}:PLAINTEXT to {key}"
             )),
@@ -97,7 +97,7 @@ impl Protocols {
 
 fn entries(settings: &Settings, key: Setting<String>) -> Result<BTreeMap<String, String>, ConfigError> {
     let entry = |text: &str| {
-        let (name, protocol) = text.split_once(':').ok_or_else(|| settings.refuse(key, "a list of NAME:PROTOCOL"))?;
+        let (name, protocol) = text.split_once(':').ok_or_else(|| settings.reject(key, "a list of NAME:PROTOCOL"))?;
         Ok((name.trim().to_ascii_uppercase(), protocol.trim().to_ascii_uppercase()))
     };
     elements(settings.text(key).unwrap_or_default()).map(entry).collect()

@@ -41,8 +41,9 @@ pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
     let ignored = settings.java_options().ignored_restrictions();
     warnings.extend(ignored.map(|option| Warning::Assumed(format!("the JVM option {option} is ignored"))));
     let has_users = settings.jaas_file().is_some() || settings.keys().any(|(key, _)| key.ends_with(JAAS));
-    let has_login = listeners.used().any(|name| listeners.protocols.of(name).is_some_and(SecurityProtocol::has_sasl));
-    if has_users && !has_login && !listeners.broker.is_empty() {
+    let has_credentials =
+        listeners.used().any(|name| listeners.protocols.of(name).is_some_and(SecurityProtocol::has_sasl));
+    if has_users && !has_credentials && !listeners.broker.is_empty() {
         warnings.push(Warning::Assumed(
             "there are JAAS settings, but no listener uses SASL authentication: map one to SASL_SSL or \
              SASL_PLAINTEXT in listener.security.protocol.map"

@@ -285,7 +285,7 @@ fn errors_of_listeners_name_the_key_its_value_and_what_is_missing() {
 }
 
 #[test]
-fn a_default_retention_of_zero_is_refused_unless_it_is_overridden() {
+fn a_default_retention_of_zero_is_rejected_unless_it_is_overridden() {
     for file in ["log.retention.hours=0", "log.retention.ms=-0", "log.retention.ms=\nlog.retention.minutes=00"] {
         assert!(load(file, &[], &[]).unwrap_err().to_string().contains("-1 for unlimited"), "{file}");
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::load;
 use crate::listeners::sasl_settings;
-use crate::{NodeTraffic, login, resolve_placeholders};
+use crate::{NodeTraffic, auth, resolve_placeholders};
 
 const PROVIDERS: &str = "config.providers=env, file,dir,vault\n\
     config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
@@ -97,7 +97,7 @@ fn users_come_from_a_jaas_file_unless_the_listener_has_its_own() {
     };
     let general = format!("KafkaServer {{ ScramLoginModule required; {} {} }};", module("first"), module("second"));
     assert_eq!(of_file(&general, "").unwrap(), "first");
-    let own = login(&load(SASL, &[], &env).unwrap().0.settings, "OUT", NodeTraffic::InterBroker).unwrap();
+    let own = auth(&load(SASL, &[], &env).unwrap().0.settings, "OUT", NodeTraffic::InterBroker).unwrap();
     assert_eq!(own.user_name().as_deref(), Some("a"));
     assert_eq!(of_file(&format!("{general} out.KafkaServer {{ {} }};", module("${pw}")), "").unwrap(), "given");
     let own = format!("listener.name.out.plain.sasl.jaas.config={}", module("own"));

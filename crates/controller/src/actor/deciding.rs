@@ -68,11 +68,11 @@ impl<R: Rng> Actor<R> {
         let (authorizer, image) = (&self.config.authorizer, self.pipeline.image());
         let audit = request.as_ref().and_then(|request| Audit::of(authorizer, request, image, &outcome));
         let is_step = request.is_some_and(|request| outcome.is_step_of(&request));
-        let answerable = self.pipeline.accept(origin, outcome, incident, audit);
+        let completable = self.pipeline.accept(origin, outcome, incident, audit);
         if is_step {
             self.pacing.stepped(now, self.pipeline.last_version());
         }
-        let Some(parked) = answerable else { return };
+        let Some(parked) = completable else { return };
         match &mut self.in_flight {
             Some(in_flight) => in_flight.parked.push(parked),
             None => self.release(parked, None, self.applied.version, effects),
@@ -119,7 +119,7 @@ impl<R: Rng> Actor<R> {
             },
             Err(panicked) => panicked.to_string(),
         };
-        let refused = match request {
+        let rejected = match request {
             Request::FenceBroker(dead) => {
                 self.sessions.expire_again(now, dead.broker);
                 format!("to fence broker {}", dead.broker)
@@ -127,10 +127,10 @@ impl<R: Rng> Actor<R> {
             Request::Forwarded(forwarded) => format!("a request of the client at {}", forwarded.caller.host()),
             _ => "a request of a broker".to_owned(),
         };
-        let message = format!("the controller rejected {refused} and changed nothing: {fault}");
-        effects.extend(self.incidents.refusal(now, &message).map(Effect::Report));
+        let message = format!("the controller rejected {rejected} and changed nothing: {fault}");
+        effects.extend(self.incidents.rejection(now, &message).map(Effect::Report));
         let error = RequestError { code: ErrorCode::UnknownServerError, message };
-        Outcome { entries: Vec::new(), reply: request.refused(error) }
+        Outcome { entries: Vec::new(), reply: request.rejected(error) }
     }
 
     fn plan_rebalance(&mut self, now: MonotonicTime, request: &Request, outcome: &Outcome) {

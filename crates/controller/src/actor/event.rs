@@ -76,7 +76,7 @@ pub enum Effect {
         version: u64,
     },
     /// Answer a heartbeat.
-    AnswerHeartbeat { stream: StreamId, reply: HeartbeatReply },
+    RespondToHeartbeat { stream: StreamId, reply: HeartbeatReply },
     /// End a session stream.
     CloseStream { stream: StreamId },
     /// Dial a broker and report `SessionEvent::ProbeResult`.

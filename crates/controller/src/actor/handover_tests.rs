@@ -93,7 +93,7 @@ fn a_broker_that_lags_delays_a_handover_only_for_a_while() {
         send(&mut bench, lagging.clone());
         beat(&mut bench, 2, true);
     }
-    assert!(matches!(bench.other.last(), Some(Effect::AnswerHeartbeat { reply, .. }) if reply.may_shut_down));
+    assert!(matches!(bench.other.last(), Some(Effect::RespondToHeartbeat { reply, .. }) if reply.may_shut_down));
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn a_controller_that_fails_leaves_whole_topics_and_does_not_say_that_nothing_was
 }
 
 #[test]
-fn a_change_that_cannot_be_replayed_is_refused_and_logged_once() {
+fn a_change_that_cannot_be_replayed_is_rejected_and_logged_once() {
     let mut bench = cluster(1);
     // Every change of this partition is invalid, as if `decide` had a bug.
     let id = bench.log.topic_ids["t"];
@@ -205,7 +205,7 @@ fn the_log_says_why_a_broker_is_fenced_and_what_follows_once_it_is_committed() {
     bench.commit_all();
     bench.step(Event::Session(SessionEvent::StreamBroken { stream: StreamId(2) }));
     let Some(Effect::Probe { probe, .. }) = bench.other.pop() else { panic!("no probe") };
-    bench.step(Event::Session(SessionEvent::ProbeResult { probe, result: ProbeResult::Refused }));
+    bench.step(Event::Session(SessionEvent::ProbeResult { probe, result: ProbeResult::Rejected }));
     assert_eq!(lines(&mut bench), []);
     bench.commit_all();
     let Request::RegisterBroker(mut again) = register(2) else { panic!("no registration") };

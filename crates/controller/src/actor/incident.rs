@@ -35,17 +35,17 @@ pub enum Severity {
 pub(super) struct Incidents {
     /// What earlier steps did: of a broker that stops, or of a rebalance (`None`).
     steps: BTreeMap<Option<BrokerId>, Changes>,
-    last_refusal: Option<(MonotonicTime, String)>,
+    last_rejection: Option<(MonotonicTime, String)>,
 }
 
 impl Incidents {
     /// The line for a refused change, unless it was logged a moment ago. Brokers repeat some
     /// requests with every heartbeat.
-    pub(super) fn refusal(&mut self, now: MonotonicTime, text: &str) -> Option<Incident> {
-        if self.last_refusal.as_ref().is_some_and(|(at, last)| last == text && now < *at + REPEAT_AFTER) {
+    pub(super) fn rejection(&mut self, now: MonotonicTime, text: &str) -> Option<Incident> {
+        if self.last_rejection.as_ref().is_some_and(|(at, last)| last == text && now < *at + REPEAT_AFTER) {
             return None;
         }
-        self.last_refusal = Some((now, text.to_owned()));
+        self.last_rejection = Some((now, text.to_owned()));
         Some(Incident { severity: Severity::Error, text: text.to_owned() })
     }
 
@@ -141,8 +141,8 @@ fn reason(expiry: Expiry) -> String {
         Expiry::Silent(time) => {
             format!("it has sent no heartbeat for {} ms: it hangs or is unreachable", time.as_millis())
         }
-        Expiry::Refused => "it is disconnected and its advertised address refuses connections".to_owned(),
-        Expiry::Unanswered => "its host is down or unreachable: connection attempts time out".to_owned(),
+        Expiry::Rejected => "it is disconnected and its advertised address refuses connections".to_owned(),
+        Expiry::NoResponse => "its host is down or unreachable: connection attempts time out".to_owned(),
     }
 }
 
@@ -151,7 +151,7 @@ fn restart(request: &RegisterBroker, image: &MetadataImage, reports: &dyn Broker
     let (id, before) = (request.broker, image.broker(request.broker)?);
     let has_new_disk = request.offline_directories == 0
         && before.directories.iter().any(|directory| !request.directories.contains(directory));
-    let lacking = request.damaged.len() + request.missing.len();
+    let lacking = request.corrupt.len() + request.missing.len();
     Some(if !stale_directories(image, reports, request).is_empty() {
         let cause = "a stale log directory, such as a restored snapshot";
         (Severity::Warning, format!("broker {id} has restarted with {cause}: its replicas are not eligible to lead"))

@@ -37,7 +37,7 @@
 //!    follows, unless the process ends. The driver may stop waiting at any time; the client then
 //!    gets an *unknown* outcome, and the late reply is dropped.
 //! 5. Each `BrokerSession` stream gets a `StreamId`. Its messages are `SessionEvent::Heartbeat`,
-//!    its end is `StreamBroken`, and responses come as `AnswerHeartbeat`. A node that is not active
+//!    its end is `StreamBroken`, and responses come as `RespondToHeartbeat`. A node that is not active
 //!    closes streams immediately with `CloseStream`.
 //! 6. `Effect::Probe` → open a TCP connection to host:port for at most `PROBE_TIMEOUT`, then
 //!    `SessionEvent::ProbeResult`.
@@ -263,7 +263,7 @@ impl<R: Rng> Actor<R> {
     }
 
     fn ask(&mut self, id: RequestId, request: Request, effects: &mut Vec<Effect>) {
-        let refusal = if self.phase == Phase::Inactive {
+        let rejection = if self.phase == Phase::Inactive {
             NotDecided::NotActive
         } else if self.queue.len() + self.parked >= self.config.queue_limit {
             NotDecided::Overloaded
@@ -271,7 +271,7 @@ impl<R: Rng> Actor<R> {
             self.queue.push_back((id, request));
             return;
         };
-        effects.push(Effect::Reply { id, reply: Err(refusal), version: self.applied.version });
+        effects.push(Effect::Reply { id, reply: Err(rejection), version: self.applied.version });
     }
 
     fn tick(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
@@ -313,7 +313,7 @@ impl<R: Rng> Actor<R> {
     fn carry_out(&mut self, now: MonotonicTime, wanted: Vec<SessionEffect>, effects: &mut Vec<Effect>) {
         for effect in wanted {
             match effect {
-                SessionEffect::Answer { stream, reply } => effects.push(Effect::AnswerHeartbeat { stream, reply }),
+                SessionEffect::Reply { stream, reply } => effects.push(Effect::RespondToHeartbeat { stream, reply }),
                 SessionEffect::Close { stream } => effects.push(Effect::CloseStream { stream }),
                 SessionEffect::Probe { probe, host, port } => effects.push(Effect::Probe { probe, host, port }),
                 SessionEffect::Expire(broker, expiry) => self.request_internally(Internal::Fence(broker, expiry)),

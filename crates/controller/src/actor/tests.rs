@@ -167,7 +167,7 @@ pub(super) fn register(broker: i32) -> Request {
         boot_id: "boot".into(),
         clean_shutdown_epoch: BrokerEpoch::NONE,
         min_insync_replicas: None,
-        damaged: Vec::new(),
+        corrupt: Vec::new(),
         missing: Vec::new(),
         log_durability: Durability::Flushed,
         is_cordoned: false,
@@ -353,7 +353,7 @@ fn a_deposed_controller_that_sees_another_activation_stops_deciding() {
 }
 
 #[test]
-fn an_activation_that_raft_refuses_is_tried_again_later_and_not_in_a_loop() {
+fn an_activation_that_raft_rejects_is_tried_again_later_and_not_in_a_loop() {
     let mut bench = Bench::new();
     bench.step(Event::LeadershipGained);
     for outcome in [ProposalOutcome::NotProposed, ProposalOutcome::Unknown] {
@@ -391,7 +391,7 @@ fn a_dead_broker_is_fenced_and_only_once() {
     bench.other.clear();
     bench.step(Event::Session(SessionEvent::StreamBroken { stream: StreamId(1) }));
     let Some(Effect::Probe { probe, .. }) = bench.other.pop() else { panic!("no probe") };
-    let result = SessionEvent::ProbeResult { probe, result: ProbeResult::Refused };
+    let result = SessionEvent::ProbeResult { probe, result: ProbeResult::Rejected };
     bench.step(Event::Session(result));
     bench.now = 5000;
     bench.step(Event::Tick);
@@ -403,7 +403,7 @@ fn a_dead_broker_is_fenced_and_only_once() {
 }
 
 #[test]
-fn a_stale_sender_is_refused_as_a_whole() {
+fn a_stale_sender_is_rejected_as_a_whole() {
     let mut bench = Bench::with_broker();
     let sender = BrokerReference { broker: BrokerId(1), broker_epoch: BrokerEpoch(0) };
     let id = bench.ask(Request::AllocateProducerIds(sender));

@@ -65,7 +65,7 @@ pub enum Request {
 
 impl Request {
     /// The reply that refuses this request as a whole.
-    pub fn refused(&self, error: RequestError) -> Reply {
+    pub fn rejected(&self, error: RequestError) -> Reply {
         match self {
             Request::RegisterBroker(_) => Reply::RegisterBroker(Err(error)),
             Request::AlterPartition(_) => Reply::AlterPartition(Err(error)),

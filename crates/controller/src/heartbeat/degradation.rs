@@ -29,11 +29,11 @@ const MIN_PEERS: usize = 2;
 /// How long a peer's value counts. A slow flush is reported later than its peers' fast ones.
 const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
 /// Slow rounds are consecutive if only rounds without a value are between them, for at most this long.
-const STREAK_GAP_MAX: Duration = Duration::from_secs(30);
-const SAMPLES_MAX: usize = 64;
+const MAX_STREAK_GAP: Duration = Duration::from_secs(30);
+const MAX_SAMPLES: usize = 64;
 
 const FIRST_QUIET_PERIOD_MS: u32 = 10_000;
-const QUIET_PERIOD_MAX_MS: u32 = 640_000;
+const MAX_QUIET_PERIOD_MS: u32 = 640_000;
 /// A demotion within this time after the previous one has ended is a relapse.
 const RELAPSE_WINDOW: Duration = Duration::from_secs(3600);
 
@@ -86,7 +86,7 @@ struct Series {
 impl Series {
     fn close_round(&mut self, now: MonotonicTime) {
         let Some(median) = upper_median(std::mem::take(&mut self.samples)) else { return };
-        if self.medians[0].is_some_and(|(at, _)| now.since(at) > STREAK_GAP_MAX) {
+        if self.medians[0].is_some_and(|(at, _)| now.since(at) > MAX_STREAK_GAP) {
             self.slow_rounds = 0;
         }
         self.medians = [Some((now, median)), self.medians[0]];
@@ -131,7 +131,7 @@ impl Degradation {
         if is_serving(image, sender) {
             let measurements = self.brokers.entry(sender).or_default();
             for (series, sample) in measurements.series.iter_mut().zip([delays.scheduling_ms, delays.flush_ms]) {
-                series.samples.extend(sample.filter(|_| series.samples.len() < SAMPLES_MAX));
+                series.samples.extend(sample.filter(|_| series.samples.len() < MAX_SAMPLES));
             }
         }
         if now < *self.round_ends.get_or_insert(now + ROUND) {
@@ -241,7 +241,7 @@ impl Degradation {
 
     fn next_quiet_period_ms(&self, now: MonotonicTime, broker: BrokerId) -> u32 {
         let relapse = self.ended.get(&broker).filter(|(at, _)| now.since(*at) < RELAPSE_WINDOW);
-        relapse.map_or(FIRST_QUIET_PERIOD_MS, |(_, last_ms)| last_ms.saturating_mul(2).min(QUIET_PERIOD_MAX_MS))
+        relapse.map_or(FIRST_QUIET_PERIOD_MS, |(_, last_ms)| last_ms.saturating_mul(2).min(MAX_QUIET_PERIOD_MS))
     }
 }
 

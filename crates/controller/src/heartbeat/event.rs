@@ -57,11 +57,11 @@ pub struct Heartbeat {
 /// The result of an attempt to connect. The driver gives up after [`super::PROBE_TIMEOUT`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProbeResult {
-    Answered,
+    Responded,
     /// The address refused the connection, or cannot be reached or resolved.
-    Refused,
+    Rejected,
     /// Nothing came back in time.
-    Unanswered,
+    NoResponse,
 }
 
 /// The answer to a heartbeat.
@@ -85,14 +85,14 @@ pub enum Expiry {
     /// No heartbeat came for this long.
     Silent(Duration),
     /// It has no connection to the controller, and refuses one.
-    Refused,
+    Rejected,
     /// It does not answer an attempt to connect.
-    Unanswered,
+    NoResponse,
 }
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum SessionEffect {
-    Answer {
+    Reply {
         stream: StreamId,
         reply: HeartbeatReply,
     },

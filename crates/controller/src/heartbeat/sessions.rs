@@ -61,8 +61,8 @@ struct Session {
     /// heartbeat.
     has_expired: bool,
     /// When its inter-broker address refused a probe, unless a later probe was accepted.
-    refused_at: Option<MonotonicTime>,
-    has_logged_refusal: bool,
+    rejected_at: Option<MonotonicTime>,
+    has_logged_rejection: bool,
     wants_shutdown: bool,
     /// While the broker stops: the first version in which it leads nothing, and when that was seen.
     leads_nothing_at: Option<(u64, MonotonicTime)>,
@@ -205,7 +205,7 @@ impl Sessions {
         let given_up: Vec<ProbeId> =
             self.probes.iter().filter(|(_, p)| now >= p.started + PROBE_GIVEN_UP).map(|(id, _)| *id).collect();
         for probe in given_up {
-            let event = SessionEvent::ProbeResult { probe, result: ProbeResult::Unanswered };
+            let event = SessionEvent::ProbeResult { probe, result: ProbeResult::NoResponse };
             self.step(now, image, event, effects);
         }
         let timeout = self.timeout;
@@ -275,7 +275,7 @@ impl Sessions {
             let is_registered = image.broker(reference.broker).is_some();
             let error = if is_registered { ErrorCode::StaleBrokerEpoch } else { ErrorCode::BrokerIdNotRegistered };
             let reply = self.reply(image, error, true, heartbeat.wants_shutdown);
-            effects.push(SessionEffect::Answer { stream, reply });
+            effects.push(SessionEffect::Reply { stream, reply });
             return;
         };
         let broker = broker.clone();
@@ -294,7 +294,7 @@ impl Sessions {
         session.has_expired = false;
         session.wants_shutdown = heartbeat.wants_shutdown;
         session.metadata_version = heartbeat.metadata_version;
-        session.log_refused_address(&broker, self.timeout);
+        session.log_rejected_address(&broker, self.timeout);
         if session.offline_directories != heartbeat.offline_directories {
             session.offline_directories.clone_from(&heartbeat.offline_directories);
             effects.push(SessionEffect::DirectoriesOffline(reference, heartbeat.offline_directories.clone()));
@@ -308,7 +308,7 @@ impl Sessions {
         let may_shut_down = heartbeat.wants_shutdown && self.may_shut_down(now, image, &broker);
         let fenced = broker.state == BrokerState::Fenced;
         let reply = self.reply(image, ErrorCode::None, fenced, may_shut_down);
-        effects.push(SessionEffect::Answer { stream, reply });
+        effects.push(SessionEffect::Reply { stream, reply });
     }
 
     fn reply(&self, image: &MetadataImage, error: ErrorCode, fenced: bool, may_shut_down: bool) -> HeartbeatReply {
@@ -390,22 +390,22 @@ impl Sessions {
         let Some(session) = self.by_broker.get_mut(&broker.id) else { return };
         let was_heard_since = session.stream.is_some() && session.last_heard > probe.started;
         let is_other = session.reference != probe.reference || reference_of(broker) != probe.reference;
-        let is_refused = result == ProbeResult::Refused && !is_other;
-        session.refused_at = is_refused.then(|| session.refused_at.unwrap_or(now));
+        let is_rejected = result == ProbeResult::Rejected && !is_other;
+        session.rejected_at = is_rejected.then(|| session.rejected_at.unwrap_or(now));
         // A process that exits also closes its stream, which starts another probe.
-        let may_be_running = was_heard_since || is_refused && session.stream.is_some();
-        if result == ProbeResult::Answered || is_other || may_be_running || session.has_expired {
+        let may_be_running = was_heard_since || is_rejected && session.stream.is_some();
+        if result == ProbeResult::Responded || is_other || may_be_running || session.has_expired {
             return;
         }
         let is_fresh = now.since(session.last_heard) < 3 * HEARTBEAT_INTERVAL;
-        if result == ProbeResult::Unanswered && (probe.was_interrupted || session.stream.is_some() && is_fresh) {
+        if result == ProbeResult::NoResponse && (probe.was_interrupted || session.stream.is_some() && is_fresh) {
             // The broker's own stream is open and was heard just now, so a single lost packet
             // proves nothing. Its next heartbeat or the next probe will.
             self.probe(now, broker, effects);
             return;
         }
         session.has_expired = true;
-        let expiry = if result == ProbeResult::Refused { Expiry::Refused } else { Expiry::Unanswered };
+        let expiry = if result == ProbeResult::Rejected { Expiry::Rejected } else { Expiry::NoResponse };
         effects.push(SessionEffect::Expire(session.reference, expiry));
     }
 }
@@ -422,8 +422,8 @@ impl Session {
             unfenced_from: None,
             offline_directories: Vec::new(),
             has_expired: false,
-            refused_at: None,
-            has_logged_refusal: false,
+            rejected_at: None,
+            has_logged_rejection: false,
             wants_shutdown: false,
             leads_nothing_at: None,
         }
@@ -431,17 +431,17 @@ impl Session {
 
     /// When and why the session expires. A lost host refuses probes without closing its stream.
     fn expiry(&self, timeout: Duration) -> (MonotonicTime, Expiry) {
-        match self.refused_at.is_some_and(|at| at > self.last_heard) {
-            true => (self.last_heard + timeout.min(3 * HEARTBEAT_INTERVAL), Expiry::Refused),
+        match self.rejected_at.is_some_and(|at| at > self.last_heard) {
+            true => (self.last_heard + timeout.min(3 * HEARTBEAT_INTERVAL), Expiry::Rejected),
             false => (self.last_heard + timeout, Expiry::Silent(timeout)),
         }
     }
 
     /// Warns once if heartbeats still arrive `timeout` after the broker's address refused a probe.
-    fn log_refused_address(&mut self, broker: &BrokerRegistration, timeout: Duration) {
-        let is_running = self.refused_at.is_some_and(|at| self.last_heard >= at + timeout) && !self.wants_shutdown;
-        let Some(listener) = broker.inter_broker().filter(|_| is_running && !self.has_logged_refusal) else { return };
-        self.has_logged_refusal = true;
+    fn log_rejected_address(&mut self, broker: &BrokerRegistration, timeout: Duration) {
+        let is_running = self.rejected_at.is_some_and(|at| self.last_heard >= at + timeout) && !self.wants_shutdown;
+        let Some(listener) = broker.inter_broker().filter(|_| is_running && !self.has_logged_rejection) else { return };
+        self.has_logged_rejection = true;
         let (id, host, port) = (broker.id, &listener.host, listener.port);
         tracing::warn!(
             "broker {id} is running, but connecting to its inter-broker address {host}:{port} failed. Followers need \

@@ -109,16 +109,16 @@ fn heartbeat(sender: BrokerReference) -> Heartbeat {
     }
 }
 
-fn answer(stream: u64, error: ErrorCode, fenced: bool, may_shut_down: bool) -> SessionEffect {
+fn respond(stream: u64, error: ErrorCode, fenced: bool, may_shut_down: bool) -> SessionEffect {
     let reply = HeartbeatReply { error, fenced, may_shut_down, metadata_version: 50, unclean_leader_election: false };
-    SessionEffect::Answer { stream: StreamId(stream), reply }
+    SessionEffect::Reply { stream: StreamId(stream), reply }
 }
 
 /// The same answer, given when the metadata had another version.
-fn at_version(metadata_version: u64, answer: SessionEffect) -> SessionEffect {
-    match answer {
-        SessionEffect::Answer { stream, reply } => {
-            SessionEffect::Answer { stream, reply: HeartbeatReply { metadata_version, ..reply } }
+fn at_version(metadata_version: u64, response: SessionEffect) -> SessionEffect {
+    match response {
+        SessionEffect::Reply { stream, reply } => {
+            SessionEffect::Reply { stream, reply: HeartbeatReply { metadata_version, ..reply } }
         }
         other => other,
     }
@@ -143,14 +143,14 @@ fn on_activation_every_broker_that_may_lead_is_dialled_and_the_unreachable_expir
         effects.iter().map(|e| if let SessionEffect::Probe { port, .. } = e { *port } else { 0 }).collect();
     assert_eq!(ports, [9001, 9003, 9004]);
     assert_eq!(
-        bench.probed(5, ProbeId(0), ProbeResult::Refused),
-        [SessionEffect::Expire(reference(1, 10), Expiry::Refused)]
+        bench.probed(5, ProbeId(0), ProbeResult::Rejected),
+        [SessionEffect::Expire(reference(1, 10), Expiry::Rejected)]
     );
     assert_eq!(
-        bench.probed(100, ProbeId(1), ProbeResult::Unanswered),
-        [SessionEffect::Expire(reference(3, 12), Expiry::Unanswered)]
+        bench.probed(100, ProbeId(1), ProbeResult::NoResponse),
+        [SessionEffect::Expire(reference(3, 12), Expiry::NoResponse)]
     );
-    assert_eq!(bench.probed(6, ProbeId(2), ProbeResult::Answered), []);
+    assert_eq!(bench.probed(6, ProbeId(2), ProbeResult::Responded), []);
     // A broker that accepts the probe has one session timeout to send a heartbeat.
     assert_eq!(bench.tick(999), []);
     assert_eq!(bench.sessions.next_deadline(), Some(at(1000)));
@@ -161,12 +161,12 @@ fn on_activation_every_broker_that_may_lead_is_dialled_and_the_unreachable_expir
 #[test]
 fn a_broken_stream_alone_does_not_expire_the_session() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
-    assert_eq!(bench.probed(1, ProbeId(0), ProbeResult::Answered), []);
-    assert_eq!(bench.hear(100, 7, reference(1, 10)), [answer(7, ErrorCode::None, false, false)]);
+    assert_eq!(bench.probed(1, ProbeId(0), ProbeResult::Responded), []);
+    assert_eq!(bench.hear(100, 7, reference(1, 10)), [respond(7, ErrorCode::None, false, false)]);
     assert_eq!(bench.sessions.liveness(BrokerId(1)), Liveness::Lives);
     let probe = only_probe(&bench.broken(200, 7));
     assert_eq!(bench.sessions.liveness(BrokerId(1)), Liveness::Unheard);
-    assert_eq!(bench.probed(210, probe, ProbeResult::Answered), []);
+    assert_eq!(bench.probed(210, probe, ProbeResult::Responded), []);
     // It comes back on another stream; its old one, breaking late, means nothing.
     bench.hear(220, 8, reference(1, 10));
     assert_eq!(bench.broken(230, 7), []);
@@ -176,7 +176,7 @@ fn a_broken_stream_alone_does_not_expire_the_session() {
 
 #[test]
 fn a_broken_stream_and_a_failed_probe_expire_the_session() {
-    for (result, expiry) in [(ProbeResult::Refused, Expiry::Refused), (ProbeResult::Unanswered, Expiry::Unanswered)] {
+    for (result, expiry) in [(ProbeResult::Rejected, Expiry::Rejected), (ProbeResult::NoResponse, Expiry::NoResponse)] {
         let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
         bench.hear(100, 7, reference(1, 10));
         let probe = only_probe(&bench.broken(150, 7));
@@ -190,52 +190,52 @@ fn a_probe_is_ignored_after_a_heartbeat_or_a_new_registration() {
     bench.hear(100, 7, reference(1, 10));
     let probe = only_probe(&bench.broken(150, 7));
     bench.hear(160, 8, reference(1, 10));
-    assert_eq!(bench.probed(250, probe, ProbeResult::Unanswered), []);
+    assert_eq!(bench.probed(250, probe, ProbeResult::NoResponse), []);
 
     let probe = only_probe(&bench.broken(300, 8));
     bench.image.replay_record(&MetadataRecord::RegisterBroker(broker(1, 60, BrokerState::Unfenced)));
-    assert_eq!(bench.probed(310, probe, ProbeResult::Refused), []);
+    assert_eq!(bench.probed(310, probe, ProbeResult::Rejected), []);
 }
 
 #[test]
 fn a_peers_report_only_starts_a_probe() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
-    bench.probed(1, ProbeId(0), ProbeResult::Answered);
+    bench.probed(1, ProbeId(0), ProbeResult::Responded);
     bench.hear(100, 7, reference(1, 10));
     let report = SessionEvent::PeerReport { unreachable: BrokerId(1) };
     let probe = only_probe(&bench.step(150, report.clone()));
     assert_eq!(bench.step(151, report.clone()), [], "one probe at a time");
     // Unanswered, but a heartbeat has just arrived on its stream: probe again.
-    let probe = only_probe(&bench.probed(250, probe, ProbeResult::Unanswered));
+    let probe = only_probe(&bench.probed(250, probe, ProbeResult::NoResponse));
     bench.hear(260, 7, reference(1, 10));
-    assert_eq!(bench.probed(350, probe, ProbeResult::Unanswered), []);
+    assert_eq!(bench.probed(350, probe, ProbeResult::NoResponse), []);
     // A refused probe alone may be due to a wrong advertised port.
     let probe = only_probe(&bench.step(400, report));
-    assert_eq!(bench.probed(400, probe, ProbeResult::Refused), []);
+    assert_eq!(bench.probed(400, probe, ProbeResult::Rejected), []);
     let probe = only_probe(&bench.broken(400, 7));
     assert_eq!(
-        bench.probed(401, probe, ProbeResult::Refused),
-        [SessionEffect::Expire(reference(1, 10), Expiry::Refused)]
+        bench.probed(401, probe, ProbeResult::Rejected),
+        [SessionEffect::Expire(reference(1, 10), Expiry::Rejected)]
     );
 }
 
 #[test]
-fn a_refused_probe_with_an_open_stream_fences_unless_a_heartbeat_follows() {
+fn a_rejected_probe_with_an_open_stream_fences_unless_a_heartbeat_follows() {
     for is_running in [false, true] {
         let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
-        bench.probed(1, ProbeId(0), ProbeResult::Answered);
+        bench.probed(1, ProbeId(0), ProbeResult::Responded);
         bench.hear(100, 7, reference(1, 10));
         let report = SessionEvent::PeerReport { unreachable: BrokerId(1) };
         let probe = only_probe(&bench.step(150, report.clone()));
-        assert_eq!(bench.probed(151, probe, ProbeResult::Refused), []);
+        assert_eq!(bench.probed(151, probe, ProbeResult::Rejected), []);
         if is_running {
             bench.hear(200, 7, reference(1, 10));
             let probe = only_probe(&bench.step(250, report));
-            assert_eq!(bench.probed(251, probe, ProbeResult::Refused), []);
+            assert_eq!(bench.probed(251, probe, ProbeResult::Rejected), []);
             assert_eq!(bench.tick(1199), [], "a wrong advertised port does not shorten the session");
         } else {
             assert_eq!(bench.tick(399), []);
-            assert_eq!(bench.tick(400), [SessionEffect::Expire(reference(1, 10), Expiry::Refused)]);
+            assert_eq!(bench.tick(400), [SessionEffect::Expire(reference(1, 10), Expiry::Rejected)]);
         }
     }
 }
@@ -243,7 +243,7 @@ fn a_refused_probe_with_an_open_stream_fences_unless_a_heartbeat_follows() {
 #[test]
 fn a_stopped_process_is_noticed_by_its_silence_and_may_come_back() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
-    bench.probed(1, ProbeId(0), ProbeResult::Answered);
+    bench.probed(1, ProbeId(0), ProbeResult::Responded);
     bench.hear(100, 7, reference(1, 10));
     assert_eq!(bench.tick(1100), [SessionEffect::Expire(reference(1, 10), SILENT)]);
     bench.image.replay_record(&MetadataRecord::FenceBroker { broker: BrokerId(1), broker_epoch: BrokerEpoch(10) });
@@ -251,14 +251,14 @@ fn a_stopped_process_is_noticed_by_its_silence_and_may_come_back() {
     assert_eq!(bench.sessions.next_deadline(), None);
     assert_eq!(
         bench.hear(9001, 7, reference(1, 10)),
-        [SessionEffect::Unfence(reference(1, 10)), answer(7, ErrorCode::None, true, false)]
+        [SessionEffect::Unfence(reference(1, 10)), respond(7, ErrorCode::None, true, false)]
     );
 }
 
 #[test]
 fn a_broker_is_unfenced_once_it_has_caught_up_and_wants_to() {
     let (mut bench, _) = Bench::new(&[(1, 49, BrokerState::Fenced)]);
-    let fenced = || answer(7, ErrorCode::None, true, false);
+    let fenced = || respond(7, ErrorCode::None, true, false);
     let beat =
         |metadata_version, wants_fence| Heartbeat { metadata_version, wants_fence, ..heartbeat(reference(1, 49)) };
     assert_eq!(bench.hear_with(1, 7, beat(50, true)), [fenced()]);
@@ -277,7 +277,7 @@ fn a_broker_that_was_fenced_in_its_absence_has_to_know_that_first() {
     bench.image.replay_record(&MetadataRecord::FenceBroker { broker: BrokerId(1), broker_epoch: BrokerEpoch(10) });
     bench.image.version = 51;
     // It is back and does not know yet that its partitions have other leaders.
-    let fenced = || at_version(51, answer(7, ErrorCode::None, true, false));
+    let fenced = || at_version(51, respond(7, ErrorCode::None, true, false));
     assert_eq!(bench.hear(2000, 7, reference(1, 10)), [fenced()]);
     let knows = Heartbeat { metadata_version: 51, ..heartbeat(reference(1, 10)) };
     let unfence = SessionEffect::Unfence(reference(1, 10));
@@ -288,15 +288,15 @@ fn a_broker_that_was_fenced_in_its_absence_has_to_know_that_first() {
 fn an_unfenced_broker_may_ask_to_be_fenced() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     let wish = Heartbeat { wants_fence: true, ..heartbeat(reference(1, 10)) };
-    let unfenced = answer(7, ErrorCode::None, false, false);
+    let unfenced = respond(7, ErrorCode::None, false, false);
     assert_eq!(bench.hear_with(1, 7, wish), [SessionEffect::FenceStalled(reference(1, 10)), unfenced]);
 }
 
 #[test]
 fn an_older_registration_is_told_to_register_again() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
-    assert_eq!(bench.hear(1, 7, reference(1, 9)), [answer(7, ErrorCode::StaleBrokerEpoch, true, false)]);
-    assert_eq!(bench.hear(1, 8, reference(2, 9)), [answer(8, ErrorCode::BrokerIdNotRegistered, true, false)]);
+    assert_eq!(bench.hear(1, 7, reference(1, 9)), [respond(7, ErrorCode::StaleBrokerEpoch, true, false)]);
+    assert_eq!(bench.hear(1, 8, reference(2, 9)), [respond(8, ErrorCode::BrokerIdNotRegistered, true, false)]);
     assert_eq!(bench.sessions.liveness(BrokerId(1)), Liveness::Unheard, "a stale heartbeat keeps nobody alive");
 }
 
@@ -307,7 +307,7 @@ fn a_new_incarnation_takes_the_session_over() {
     bench.image.replay_record(&MetadataRecord::RegisterBroker(broker(1, 60, BrokerState::Unfenced)));
     let effects = bench.hear(110, 8, reference(1, 60));
     let close = SessionEffect::Close { stream: StreamId(7) };
-    assert_eq!(effects, [close, answer(8, ErrorCode::None, false, false)]);
+    assert_eq!(effects, [close, respond(8, ErrorCode::None, false, false)]);
     assert_eq!(bench.broken(120, 7), []);
     assert_eq!(bench.sessions.liveness(BrokerId(1)), Liveness::Lives);
 }
@@ -333,14 +333,14 @@ fn a_stopping_broker_may_go_when_it_leads_nothing_and_the_others_know() {
     let stop = || Heartbeat { wants_shutdown: true, metadata_version: 50, ..heartbeat(reference(1, 10)) };
     bench.hear(1, 8, reference(2, 11));
     let wants = bench.hear_with(2, 7, stop());
-    assert_eq!(wants, [SessionEffect::StartShutdown(reference(1, 10)), answer(7, ErrorCode::None, false, false)]);
+    assert_eq!(wants, [SessionEffect::StartShutdown(reference(1, 10)), respond(7, ErrorCode::None, false, false)]);
     bench
         .image
         .replay_record(&MetadataRecord::StartControlledShutdown { broker: BrokerId(1), broker_epoch: BrokerEpoch(10) });
-    assert_eq!(bench.hear_with(3, 7, stop()), [answer(7, ErrorCode::None, false, false)], "it leads still");
+    assert_eq!(bench.hear_with(3, 7, stop()), [respond(7, ErrorCode::None, false, false)], "it leads still");
     put(&mut bench.image, 2);
     bench.image.version = 51;
-    let may_go = |may| at_version(51, answer(7, ErrorCode::None, false, may));
+    let may_go = |may| at_version(51, respond(7, ErrorCode::None, false, may));
     assert_eq!(bench.hear_with(4, 7, stop()), [may_go(false)], "2 does not know yet");
     bench.hear_with(5, 8, Heartbeat { metadata_version: 51, ..heartbeat(reference(2, 11)) });
     assert_eq!(bench.hear_with(6, 7, stop()), [may_go(true)]);
@@ -350,16 +350,16 @@ fn a_stopping_broker_may_go_when_it_leads_nothing_and_the_others_know() {
 #[test]
 fn a_pause_of_the_controller_expires_no_session() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced), (2, 11, BrokerState::Unfenced)]);
-    bench.probed(1, ProbeId(0), ProbeResult::Answered);
-    bench.probed(1, ProbeId(1), ProbeResult::Answered);
+    bench.probed(1, ProbeId(0), ProbeResult::Responded);
+    bench.probed(1, ProbeId(1), ProbeResult::Responded);
     bench.hear(100, 7, reference(1, 10));
     bench.hear(100, 8, reference(2, 11));
     let probe = only_probe(&bench.broken(110, 8));
     // Nothing runs for three seconds.
     bench.now = 3110;
     assert_eq!(bench.tick(3110), []);
-    let again = only_probe(&bench.probed(3110, probe, ProbeResult::Unanswered));
-    assert_eq!(bench.probed(3120, again, ProbeResult::Answered), []);
+    let again = only_probe(&bench.probed(3110, probe, ProbeResult::NoResponse));
+    assert_eq!(bench.probed(3120, again, ProbeResult::Responded), []);
     bench.hear(3130, 7, reference(1, 10));
     assert_eq!(bench.tick(4099), []);
     assert_eq!(
@@ -378,10 +378,10 @@ fn offline_directories_are_told_once() {
         bench.hear_with(1, 7, beat()),
         [
             SessionEffect::DirectoriesOffline(reference(1, 10), vec![directory]),
-            answer(7, ErrorCode::None, false, false)
+            respond(7, ErrorCode::None, false, false)
         ]
     );
-    assert_eq!(bench.hear_with(2, 7, beat()), [answer(7, ErrorCode::None, false, false)]);
+    assert_eq!(bench.hear_with(2, 7, beat()), [respond(7, ErrorCode::None, false, false)]);
 }
 
 #[test]
@@ -404,16 +404,16 @@ fn a_new_activation_keeps_open_streams() {
     bench.sessions.activate(at(950), &bench.image, &mut effects);
     assert!(matches!(effects.as_slice(), [SessionEffect::Probe { port: 9002, .. }]), "{effects:?}");
     assert_eq!(bench.sessions.liveness(BrokerId(1)), Liveness::Lives);
-    assert_eq!(bench.probed(960, only_probe(&effects), ProbeResult::Answered), []);
+    assert_eq!(bench.probed(960, only_probe(&effects), ProbeResult::Responded), []);
     assert_eq!(bench.tick(1949), []);
     assert_eq!(bench.tick(1950).len(), 2);
 }
 
 #[test]
-fn a_probe_nobody_reports_on_counts_as_unanswered() {
+fn a_probe_without_a_result_is_treated_as_failed() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     assert_eq!(bench.tick(499), []);
-    assert_eq!(bench.tick(500), [SessionEffect::Expire(reference(1, 10), Expiry::Unanswered)]);
+    assert_eq!(bench.tick(500), [SessionEffect::Expire(reference(1, 10), Expiry::NoResponse)]);
 }
 
 #[test]

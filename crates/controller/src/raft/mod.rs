@@ -21,7 +21,7 @@ pub(crate) use network::peers::{Dial, dial};
 pub use quorum::measures::RaftMeasures;
 pub(crate) use quorum::{Proposal, Quorum, QuorumState};
 pub(crate) use service::RaftService;
-pub use storage::METADATA_FOLDERS;
+pub use storage::METADATA_DIRECTORIES;
 pub(crate) use storage::feed::{FeedRead, MetadataFeed};
 pub(crate) use storage::identity::Binding;
 pub(crate) use storage::salvage::{salvage, set_aside};

@@ -223,10 +223,10 @@ impl raft_server::Raft for RaftService {
             JoinOutcome::Joined => (true, None),
             JoinOutcome::NotLeader(leader) => (false, leader.map(|(id, node)| member_to_pb(id, &node))),
             JoinOutcome::Unreachable(reason) => return Err(Status::unavailable(reason)),
-            JoinOutcome::Refused(reason) => return Err(Status::already_exists(reason)),
+            JoinOutcome::Rejected(reason) => return Err(Status::already_exists(reason)),
         };
         if joined && request.wants_vote {
-            self.quorum.grant_vote(&node).await.map_err(|refusal| Status::unavailable(refusal.message))?;
+            self.quorum.grant_vote(&node).await.map_err(|rejection| Status::unavailable(rejection.message))?;
         }
         Ok(Response::new(pb::JoinReply { cluster_id, joined, leader }))
     }

@@ -55,8 +55,8 @@ impl ControllerService {
     /// The metadata versions of the connected brokers. Empty if this controller is too busy to
     /// answer.
     async fn broker_positions(&self) -> Vec<pb::BrokerPosition> {
-        let (answer, positions) = oneshot::channel();
-        if self.inputs.try_send(Input::BrokerPositions(answer)).is_err() {
+        let (response, positions) = oneshot::channel();
+        if self.inputs.try_send(Input::BrokerPositions(response)).is_err() {
             return Vec::new();
         }
         let positions = tokio::time::timeout(REQUEST_TIMEOUT, positions).await;
@@ -102,14 +102,14 @@ impl ControllerService {
         limit: Duration,
     ) -> Result<(decide::Reply, u64), Status> {
         let request = request.map_err(|e| reply::malformed(&e))?;
-        let (answer, answered) = oneshot::channel::<RequestResult>();
-        self.inputs.try_send(Input::Request { request, answer }).map_err(|refused| match refused {
+        let (response, responded) = oneshot::channel::<RequestResult>();
+        self.inputs.try_send(Input::Request { request, response }).map_err(|rejected| match rejected {
             mpsc::error::TrySendError::Full(_) => {
                 Status::resource_exhausted("too many requests wait for the controller")
             }
             mpsc::error::TrySendError::Closed(_) => reply::not_active(None),
         })?;
-        match tokio::time::timeout(limit, answered).await {
+        match tokio::time::timeout(limit, responded).await {
             Ok(Ok(Ok(decided))) => Ok(decided),
             Ok(Ok(Err(reason))) => Err(reply::not_decided(reason, self.leader_address().as_deref())),
             Ok(Err(_)) => Err(Status::aborted("the controller stopped before it responded")),
@@ -235,11 +235,11 @@ impl controller_server::Controller for ControllerService {
         request: Request<pb::CheckDeletionRequest>,
     ) -> Result<Response<pb::CheckDeletionReply>, Status> {
         self.check(request.get_ref().sender.as_ref())?;
-        let (answer, answered) = oneshot::channel();
+        let (response, responded) = oneshot::channel();
         self.inputs
-            .try_send(Input::CheckDeletion(request.into_inner(), answer))
+            .try_send(Input::CheckDeletion(request.into_inner(), response))
             .map_err(|_| Status::resource_exhausted("too many requests wait for the controller"))?;
-        answered.await.map(Response::new).map_err(|_| reply::not_active(self.leader_address().as_deref()))
+        responded.await.map(Response::new).map_err(|_| reply::not_active(self.leader_address().as_deref()))
     }
 
     async fn forward(&self, request: Request<pb::ForwardRequest>) -> Result<Response<pb::ForwardReply>, Status> {
@@ -253,8 +253,8 @@ impl controller_server::Controller for ControllerService {
         if let Err(error) = forwarded_caller::settle(&self.quorum.authorizer, peer, &mut request) {
             return Ok(Response::new(reply::not_forwarded(error)));
         }
-        if let Some(answer) = voters::change(&self.quorum, &request, limit(request.timeout_ms)).await? {
-            return Ok(Response::new(answer));
+        if let Some(response) = voters::change(&self.quorum, &request, limit(request.timeout_ms)).await? {
+            return Ok(Response::new(response));
         }
         let Some(forwarded) = convert::forward(&request).map_err(|e| reply::malformed(&e))? else {
             let message = "the active controller does not serve this version of the request".to_owned();
@@ -302,7 +302,7 @@ impl controller_server::Controller for ControllerService {
                 voter: member.is_voter,
                 last_log_index: member.last_log_index,
                 directory_id: raftsman_rpc::id_bytes(member.node.directory_id.0),
-                ms_since_answer: self.quorum.contact(member).answered.map(|at| millis(at.elapsed())),
+                ms_since_response: self.quorum.contact(member).responded.map(|at| millis(at.elapsed())),
                 ms_since_caught_up: self.quorum.contact(member).caught_up.map(|at| millis(at.elapsed())),
             })
             .chain(absent.iter().map(|(id, address)| pb::QuorumMember {

@@ -12,7 +12,7 @@ use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 const READING_LIFETIME: Duration = Duration::from_secs(7);
 /// How long a new leader waits for a majority of all nodes. After that, a majority of the running
 /// nodes is enough, so that dead brokers do not suspend retention forever.
-const PATIENCE: Duration = Duration::from_secs(300);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// What the nodes have reported since this controller began to lead.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ fn millis(now: MonotonicTime) -> i64 {
 
 impl DeletionMonitor {
     pub fn new(node_id: BrokerId, now: MonotonicTime) -> DeletionMonitor {
-        let (offsets, waits_until) = (BTreeMap::new(), now + PATIENCE);
+        let (offsets, waits_until) = (BTreeMap::new(), now + WAIT_TIMEOUT);
         DeletionMonitor {
             node_id,
             offsets,

@@ -30,7 +30,7 @@ pub(crate) enum Input {
     Request {
         request: Request,
         /// The receiver may be gone.
-        answer: oneshot::Sender<RequestResult>,
+        response: oneshot::Sender<RequestResult>,
     },
     /// A session stream was opened. The driver closes it by dropping both senders.
     StreamOpened {
@@ -65,7 +65,7 @@ pub(crate) struct Driver {
     started: Instant,
     active: watch::Sender<bool>,
     done: mpsc::UnboundedSender<TaskResult>,
-    answers: HashMap<RequestId, oneshot::Sender<RequestResult>>,
+    responses: HashMap<RequestId, oneshot::Sender<RequestResult>>,
     next_request: u64,
     streams: HashMap<StreamId, (mpsc::Sender<HeartbeatReply>, oneshot::Sender<()>)>,
     leads_in_term: Option<u64>,
@@ -97,7 +97,7 @@ impl Driver {
             started: Instant::now(),
             active,
             done: done_sender,
-            answers: HashMap::new(),
+            responses: HashMap::new(),
             next_request: 0,
             streams: HashMap::new(),
             leads_in_term: None,
@@ -220,15 +220,15 @@ impl Driver {
 
     fn take(&mut self, input: Input) {
         match input {
-            Input::Request { request, answer } => {
+            Input::Request { request, response } => {
                 let id = RequestId(self.next_request);
                 self.next_request += 1;
                 if self.actor.is_none() {
                     // The receiver may have given up.
-                    let _ = answer.send(Err(NotDecided::NotActive));
+                    let _ = response.send(Err(NotDecided::NotActive));
                     return;
                 }
-                self.answers.insert(id, answer);
+                self.responses.insert(id, response);
                 self.step(Event::Request { id, request });
             }
             Input::StreamOpened { stream, replies, open } => {
@@ -244,16 +244,16 @@ impl Driver {
             }
             Input::Controllers(controllers) => self.step(Event::ControllersSurveyed(controllers)),
             Input::Clocks(clocks) => self.deletion.voters_surveyed(self.clocks(), &self.quorum.feed().image(), &clocks),
-            Input::CheckDeletion(request, answer) => {
+            Input::CheckDeletion(request, response) => {
                 if let Some(actor) = self.actor.as_ref().filter(|actor| actor.is_active()) {
                     // The receiver may have given up.
-                    let _ = answer.send(self.deletion.check(self.clocks(), actor.image(), &request));
+                    let _ = response.send(self.deletion.check(self.clocks(), actor.image(), &request));
                 }
             }
-            Input::BrokerPositions(answer) => {
+            Input::BrokerPositions(response) => {
                 let positions = self.actor.as_ref().map(|actor| actor.broker_positions(self.now()));
                 // The receiver may have given up.
-                let _ = answer.send(positions.unwrap_or_default());
+                let _ = response.send(positions.unwrap_or_default());
             }
         }
     }
@@ -275,12 +275,12 @@ impl Driver {
         match effect {
             Effect::Propose { proposal, entry } => self.propose(proposal, entry),
             Effect::Reply { id, reply, version } => {
-                if let Some(answer) = self.answers.remove(&id) {
+                if let Some(response) = self.responses.remove(&id) {
                     // The receiver may have given up.
-                    let _ = answer.send(reply.map(|reply| (reply, version)));
+                    let _ = response.send(reply.map(|reply| (reply, version)));
                 }
             }
-            Effect::AnswerHeartbeat { stream, reply } => {
+            Effect::RespondToHeartbeat { stream, reply } => {
                 // If a broker does not read its answers, this one is dropped. Its session
                 // continues.
                 if let Some((replies, _)) = self.streams.get(&stream)
@@ -314,7 +314,7 @@ impl Driver {
             let outcome = match quorum.propose(&entry).await {
                 Proposal::Applied { outcome: EntryOutcome::Applied, version } => ProposalOutcome::Applied { version },
                 Proposal::Applied { outcome: EntryOutcome::Stale, .. } => ProposalOutcome::Stale,
-                Proposal::Refused => ProposalOutcome::NotProposed,
+                Proposal::Rejected => ProposalOutcome::NotProposed,
                 Proposal::Unknown => ProposalOutcome::Unknown,
             };
             // The driver ends only with the controller.
@@ -327,9 +327,9 @@ impl Driver {
         tokio::spawn(boxed(async move {
             // Brokers are assumed to be about as far away as controllers.
             let result = match dial(&host, port, quorum.with_distance(PROBE_TIMEOUT)).await {
-                Dial::Answered => ProbeResult::Answered,
-                Dial::Refused => ProbeResult::Refused,
-                Dial::Unanswered => ProbeResult::Unanswered,
+                Dial::Connected => ProbeResult::Responded,
+                Dial::Rejected => ProbeResult::Rejected,
+                Dial::NoResponse => ProbeResult::NoResponse,
             };
             // The driver ends only with the controller.
             let _ = done.send(TaskResult::Probed { probe, result });

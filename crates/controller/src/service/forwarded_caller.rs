@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_request_gains_rights_on_its_way_to_the_controller() {
+    fn no_request_gains_permissions_on_its_way_to_the_controller() {
         let peer = Caller::of(Principal::User("broker".into()));
         let principal = |authorizer: &Authorizer, principal: &str, needs_authorizer| {
             let mut request =

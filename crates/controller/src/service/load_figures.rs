@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use parking_lot::Mutex;
-use raftsman_balancer::{MOST_BYTES, Space};
+use raftsman_balancer::{MAX_BYTES, Space};
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
 use raftsman_net::{Exchange, Security};
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
@@ -18,9 +18,9 @@ use crate::decide::LoadFigures;
 
 /// Sizes change slowly, and brokers read them from many files.
 const VALID_FOR: Duration = Duration::from_secs(60);
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Enough for a million replicas.
-const LONGEST_ANSWER: usize = 64 << 20;
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
 /// The first version that tells how full disks are (KIP-827).
 const VERSION: i16 = 4;
 
@@ -46,8 +46,8 @@ impl LoadSurvey {
             return figures.clone();
         }
         let present = image.brokers.values().filter(|broker| broker.state == BrokerState::Unfenced);
-        let asked = present.map(async |broker| match timeout(ANSWER_TIMEOUT, self.ask(broker)).await {
-            Ok(Ok(answer)) => Some((broker, answer)),
+        let asked = present.map(async |broker| match timeout(RESPONSE_TIMEOUT, self.ask(broker)).await {
+            Ok(Ok(response)) => Some((broker, response)),
             Ok(Err(error)) => {
                 tracing::warn!(broker = %broker.id, "the balancer does not know the sizes of replicas: {error}");
                 None
@@ -58,8 +58,8 @@ impl LoadSurvey {
             }
         });
         let mut figures = LoadFigures::default();
-        for (broker, answer) in join_all(asked).await.into_iter().flatten() {
-            add(&mut figures, image, broker, &answer);
+        for (broker, response) in join_all(asked).await.into_iter().flatten() {
+            add(&mut figures, image, broker, &response);
         }
         let figures = Arc::new(figures);
         *self.last.lock() = Some((Instant::now(), figures.clone()));
@@ -69,11 +69,11 @@ impl LoadSurvey {
     async fn ask(&self, broker: &BrokerRegistration) -> io::Result<DescribeLogDirsResponse> {
         let listener = broker.inter_broker().ok_or_else(|| invalid("it has no inter-broker listener"))?;
         let stream = raftsman_net::connect(&listener.host, listener.port, &self.security).await?;
-        let mut exchange = Exchange::new(stream, Some("balancer".into()), LONGEST_ANSWER);
+        let mut exchange = Exchange::new(stream, Some("balancer".into()), MAX_RESPONSE_BYTES);
         let response = exchange.ask(&DescribeLogDirsRequest { topics: None }, VERSION).await?;
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => Ok(response),
-            refused => Err(invalid(refused)),
+            rejected => Err(invalid(rejected)),
         }
     }
 }
@@ -86,15 +86,15 @@ fn add(
     figures: &mut LoadFigures,
     image: &MetadataImage,
     broker: &BrokerRegistration,
-    answer: &DescribeLogDirsResponse,
+    response: &DescribeLogDirsResponse,
 ) {
-    let online = || answer.results.iter().filter(|directory| directory.error_code == ErrorCode::None.code());
+    let online = || response.results.iter().filter(|directory| directory.error_code == ErrorCode::None.code());
     let mut sizes: BTreeMap<TopicIdPartition, u64> = BTreeMap::new();
     for topic in online().flat_map(|directory| &directory.topics) {
         let Some(topic_id) = image.topic_ids.get(topic.name.as_str()).copied() else { continue };
         for replica in topic.partitions.iter().filter(|replica| !replica.is_future_key) {
             let at = TopicIdPartition { topic_id, partition: replica.partition_index };
-            sizes.insert(at, u64::try_from(replica.partition_size).unwrap_or(0).min(MOST_BYTES));
+            sizes.insert(at, u64::try_from(replica.partition_size).unwrap_or(0).min(MAX_BYTES));
         }
     }
     let told = online().map(|d| Some((u64::try_from(d.total_bytes).ok()?, u64::try_from(d.usable_bytes).ok()?)));

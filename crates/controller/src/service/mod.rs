@@ -16,7 +16,7 @@ pub(crate) mod hostile;
 mod known;
 mod load_figures;
 #[cfg(test)]
-mod refusals;
+mod rejections;
 mod released;
 mod reply;
 mod running_notice;

@@ -25,7 +25,7 @@ pub(super) async fn open(
     inputs: mpsc::Sender<Input>,
     ended: impl Fn() -> Status + Send + 'static,
 ) -> Result<Replies, Status> {
-    let (replies, answers) = mpsc::channel(REPLIES_LIMIT);
+    let (replies, responses) = mpsc::channel(REPLIES_LIMIT);
     let (open, closed) = oneshot::channel();
     inputs.send(Input::StreamOpened { stream, replies, open }).await.map_err(|_| reply::not_active(None))?;
     tokio::spawn(boxed(async move {
@@ -37,9 +37,9 @@ pub(super) async fn open(
         // The driver ends only with the controller.
         let _ = inputs.send(Input::Session(SessionEvent::StreamBroken { stream })).await;
     }));
-    let answers = ReceiverStream::new(answers).map(|answer| Ok(reply::heartbeat(answer)));
+    let responses = ReceiverStream::new(responses).map(|response| Ok(reply::heartbeat(response)));
     let last = stream::once(async move { Err(ended()) });
-    Ok(Box::pin(answers.chain(last)))
+    Ok(Box::pin(responses.chain(last)))
 }
 
 /// Passes heartbeats on until the broker ends the stream or sends a malformed one.

@@ -55,7 +55,7 @@ fn delete(world: &mut World, filters: Vec<DeleteAclsFilter>) -> Vec<(i16, usize)
 }
 
 #[test]
-fn invalid_acls_are_refused_one_by_one_and_equal_ones_are_created_once() {
+fn invalid_acls_are_rejected_one_by_one_and_equal_ones_are_created_once() {
     let world = &mut world();
     let rows = [
         (reading("t"), "ok"),
@@ -91,7 +91,7 @@ fn a_large_request_is_written_whole_or_not_at_all() {
 }
 
 #[test]
-fn no_change_takes_cluster_action_from_nodes_that_do_not_log_in() {
+fn no_change_takes_cluster_action_from_nodes_that_do_not_authenticate() {
     let world = &mut world();
     let settings = world.authorizer.settings().unwrap().clone();
     world.authorizer =
@@ -100,8 +100,8 @@ fn no_change_takes_cluster_action_from_nodes_that_do_not_log_in() {
     let of_nodes = AclCreation { principal: "User:ANONYMOUS".into(), operation: 9, ..of_bob.clone() };
     let of_one_host = AclCreation { host: "10.0.0.1".into(), ..of_nodes.clone() };
     let denial = AclCreation { principal: "User:*".into(), permission_type: 2, ..of_one_host.clone() };
-    for refused in [vec![reading("t"), of_bob.clone()], vec![of_one_host], vec![of_nodes.clone(), denial]] {
-        let lines = text::reply(&create(world, refused).reply);
+    for rejected in [vec![reading("t"), of_bob.clone()], vec![of_one_host], vec![of_nodes.clone(), denial]] {
+        let lines = text::reply(&create(world, rejected).reply);
         assert!(lines[0].contains("--allow-principal User:ANONYMOUS") && world.image.acls.is_empty(), "{lines:?}");
     }
     create(world, vec![reading("t"), of_bob, of_nodes]);

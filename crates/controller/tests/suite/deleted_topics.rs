@@ -83,7 +83,7 @@ pub fn request(world: &World, words: &[&str]) -> Request {
             Request::ReportRemovals(ReportRemovals { sender, lost: vec![(at, epoch)], emptied: Vec::new() })
         }
         "emptied" => {
-            let emptied = world.image.abandoned_folders.keys().copied().collect();
+            let emptied = world.image.abandoned_prefixes.keys().copied().collect();
             Request::ReportRemovals(ReportRemovals { sender: world.any_sender(), lost: Vec::new(), emptied })
         }
         "expire" => Request::ExpireDeletedTopics,
@@ -109,7 +109,7 @@ fn with_topic(settings: ClusterSettings) -> World {
 }
 
 #[test]
-fn without_undelete_a_topic_with_objects_leaves_only_its_folder() {
+fn without_undelete_a_topic_with_objects_leaves_only_its_directory() {
     let mut world = with_topic(ClusterSettings { deleted_topic_retention_ms: 0, ..ClusterSettings::default() });
     let (before, at) = (world.image.clone(), world.at("t", 0));
     step(&mut world, "remote t-0 based-on=0 end=5");
@@ -118,15 +118,15 @@ fn without_undelete_a_topic_with_objects_leaves_only_its_folder() {
     assert!(!delta.is_empty());
     delete(&mut world, "t");
     assert!(world.image.deleted_topics.is_empty() && world.image.remote_logs.is_empty());
-    assert_eq!(world.image.abandoned_folders.get(&at.topic_id), Some(&world.wall_time));
+    assert_eq!(world.image.abandoned_prefixes.get(&at.topic_id), Some(&world.wall_time));
 }
 
 #[test]
 fn nothing_new_is_written_before_its_level_is_finalized() {
     let mut world = with_topic(ClusterSettings::default());
     world.image.features.insert(RAFTSMAN_METADATA_VERSION.into(), 1);
-    let refused = Reply::AlterRemoteLogs(Ok(vec![ErrorCode::UnsupportedVersion]));
-    assert_eq!(step(&mut world, "remote t-0 based-on=0 end=5"), refused);
+    let rejected = Reply::AlterRemoteLogs(Ok(vec![ErrorCode::UnsupportedVersion]));
+    assert_eq!(step(&mut world, "remote t-0 based-on=0 end=5"), rejected);
     assert!(format!("{:?}", step(&mut world, "restore r id=1 epoch=1")).contains("raftsman.metadata.version=2"));
     delete(&mut world, "t");
     assert!(world.image.deleted_topics.is_empty() && world.image.topics.is_empty());

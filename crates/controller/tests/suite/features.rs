@@ -77,7 +77,7 @@ fn a_rolling_upgrade_writes_nothing_new_until_all_nodes_support_the_level() {
 }
 
 #[test]
-fn a_controller_that_does_not_answer_counts_with_its_registration() {
+fn a_controller_that_does_not_respond_counts_with_its_registration() {
     let mut world = formed_with(Some(without(SHARE_VERSION)));
     world.controllers = controllers(SILENT);
     assert!(update(&mut world, SHARE_VERSION, 2, UPGRADE).contains("Controller 2 does not support"));
@@ -97,16 +97,16 @@ fn nodes_of_an_earlier_release_only_hold_back_new_records() {
 }
 
 #[test]
-fn the_trial_replay_refuses_a_record_whose_level_is_not_finalized() {
+fn the_trial_replay_rejects_a_record_whose_level_is_not_finalized() {
     let record = MetadataRecord::RegisterController { controller: BrokerId(1), features: features::supported() };
     let outcome = Outcome { entries: vec![vec![record]], reply: Reply::Done(Ok(())) };
-    let refused = outcome.check(&formed_with(EARLIER_RELEASE).image).unwrap_err();
-    assert!(refused.to_string().contains("needs raftsman.metadata.version=1"), "{refused}");
+    let rejected = outcome.check(&formed_with(EARLIER_RELEASE).image).unwrap_err();
+    assert!(rejected.to_string().contains("needs raftsman.metadata.version=1"), "{rejected}");
     assert_eq!(outcome.check(&formed_with(Some(features::supported())).image), Ok(()));
 }
 
 #[test]
-fn a_broker_that_does_not_know_a_finalized_feature_is_refused() {
+fn a_broker_that_does_not_know_a_finalized_feature_is_rejected() {
     let mut world = formed_with(Some(features::supported()));
     let outcome =
         world.run(&Request::RegisterBroker(RegisterBroker { features: without(RECORDS), ..registration(5, 0) }));

@@ -19,10 +19,10 @@ fn world() -> World {
 }
 
 #[track_caller]
-fn assert_refused(world: &mut World, request: &Request, cause: &str) {
+fn assert_rejected(world: &mut World, request: &Request, cause: &str) {
     let outcome = world.decide(request);
-    let answer = text::reply(&outcome.reply);
-    assert!(!answer.is_empty() && answer.iter().all(|line| line.contains(cause)), "not {cause:?}: {answer:?}");
+    let response = text::reply(&outcome.reply);
+    assert!(!response.is_empty() && response.iter().all(|line| line.contains(cause)), "not {cause:?}: {response:?}");
     assert!(outcome.entries.iter().all(Vec::is_empty), "{cause}: {:?}", outcome.entries);
 }
 
@@ -48,13 +48,13 @@ fn invalid_topics_are_not_created() {
         (placed_by_hand([(0, (0..32_768).collect())]), "too many replicas"),
     ] {
         let request = world.create_topic(topic, false);
-        assert_refused(&mut world, &request, cause);
+        assert_rejected(&mut world, &request, cause);
     }
     for broker in 2..=21 {
         world.start(broker);
     }
     let request = world.create_topic(new_topic("new", 10_000, 21, &[]), false);
-    assert_refused(&mut world, &request, "at most 200000 replicas");
+    assert_rejected(&mut world, &request, "at most 200000 replicas");
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn a_topic_that_is_named_twice_is_neither_created_nor_extended() {
     let extend = CreatePartitionsRequest { topics, ..Default::default() };
     for (version, request) in [(7, KafkaRequest::CreateTopics(create)), (3, KafkaRequest::CreatePartitions(extend))] {
         let request = world.forwarded(version, request);
-        assert_refused(&mut world, &request, "Duplicate topic");
+        assert_rejected(&mut world, &request, "Duplicate topic");
     }
 }
 
@@ -75,16 +75,16 @@ fn no_topic_is_deleted_while_deletion_is_disabled() {
     world.settings.delete_topic = false;
     let topics = vec![DeleteTopicState { name: Some("t".into()), ..Default::default() }];
     let request = world.forwarded(6, KafkaRequest::DeleteTopics(DeleteTopicsRequest { topics, ..Default::default() }));
-    assert_refused(&mut world, &request, "delete.topic.enable=true");
+    assert_rejected(&mut world, &request, "delete.topic.enable=true");
 }
 
 #[test]
-fn a_request_that_an_earlier_run_of_a_broker_has_forwarded_is_refused() {
+fn a_request_that_an_earlier_run_of_a_broker_has_forwarded_is_rejected() {
     let mut world = world();
     let mut request = world.create_topic(new_topic("new", 1, 1, &[]), false);
     let Request::Forwarded(forwarded) = &mut request else { panic!("clients' requests are forwarded") };
     forwarded.sender.broker_epoch.0 -= 1;
-    assert_refused(&mut world, &request, "STALE_BROKER_EPOCH");
+    assert_rejected(&mut world, &request, "STALE_BROKER_EPOCH");
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_feature_gets_no_negative_level_and_no_higher_one_by_a_downgrade() {
             FeatureUpdateKey { feature, max_version_level, upgrade_type: SAFE_DOWNGRADE, ..Default::default() };
         let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
         let request = world.forwarded(2, KafkaRequest::UpdateFeatures(request));
-        assert_refused(&mut world, &request, cause);
+        assert_rejected(&mut world, &request, cause);
     }
 }
 
@@ -111,6 +111,6 @@ fn a_broker_needs_its_inter_broker_listener_and_distinct_directories() {
         (RegisterBroker { directories: valid().directories.repeat(2), ..valid() }, "twice"),
         (RegisterBroker { directories: vec![DirectoryId::ZERO], ..valid() }, "without an id"),
     ] {
-        assert_refused(&mut world, &Request::RegisterBroker(request), cause);
+        assert_rejected(&mut world, &Request::RegisterBroker(request), cause);
     }
 }

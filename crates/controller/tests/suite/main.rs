@@ -10,7 +10,7 @@ mod links;
 mod properties;
 mod quorum;
 mod quotas;
-mod refusals;
+mod rejections;
 mod support;
 mod takeover;
 mod transcripts;

@@ -207,7 +207,7 @@ fn creation_error(world: &mut World, name: &str, partitions: i32, replicas: i16)
 }
 
 #[test]
-fn a_topic_that_fits_into_no_entry_is_refused() {
+fn a_topic_that_fits_into_no_entry_is_rejected() {
     let mut world = World::new(ClusterSettings::default());
     for broker in 1..=21 {
         world.start(broker);

@@ -28,7 +28,7 @@ fn only_changes_are_written() {
 }
 
 #[test]
-fn an_invalid_change_refuses_all_of_its_entity_and_no_other() {
+fn an_invalid_change_rejects_all_of_its_entity_and_no_other() {
     let world = &mut World::new(ClusterSettings::default());
     let others = (1..).map(|value: u8| [("connection_creation_rate", Some(f64::from(value)))]);
     let cases = [
@@ -41,17 +41,17 @@ fn an_invalid_change_refuses_all_of_its_entity_and_no_other() {
         (TIME, 2.0, "Duplicate quota key"),
     ];
     for ((key, value, message), other) in cases.into_iter().zip(others) {
-        let (answer, records) = alter(world, &[(ANN, &[(TIME, Some(1.0)), (key, Some(value))]), (ADDRESSES, &other)]);
-        assert!(answer.contains(message) && answer.ends_with("; quotas: ok") && records == 1, "{answer}");
+        let (response, records) = alter(world, &[(ANN, &[(TIME, Some(1.0)), (key, Some(value))]), (ADDRESSES, &other)]);
+        assert!(response.contains(message) && response.ends_with("; quotas: ok") && records == 1, "{response}");
     }
-    let (answer, records) = alter(world, &[(ANN, &[(TIME, Some(1.0))]), (ANN, &[(PRODUCE, Some(1.0))])]);
-    assert_eq!((answer.matches("duplicate entity").count(), records), (2, 0));
+    let (response, records) = alter(world, &[(ANN, &[(TIME, Some(1.0))]), (ANN, &[(PRODUCE, Some(1.0))])]);
+    assert_eq!((response.matches("duplicate entity").count(), records), (2, 0));
 }
 
 #[test]
 fn a_cluster_of_the_earlier_level_is_told_how_to_upgrade() {
     let world = &mut World::new(ClusterSettings::default());
     world.image.features.remove(RAFTSMAN_METADATA_VERSION);
-    let (answer, records) = alter(world, &[(ANN, &[(PRODUCE, Some(5.0))])]);
-    assert!(answer.contains("--feature raftsman.metadata.version=1") && records == 0, "{answer}");
+    let (response, records) = alter(world, &[(ANN, &[(PRODUCE, Some(5.0))])]);
+    assert!(response.contains("--feature raftsman.metadata.version=1") && records == 0, "{response}");
 }

@@ -70,9 +70,9 @@ fn register(world: &World, words: &[&str]) -> Request {
     if let Some(min) = given("min-isr") {
         request.min_insync_replicas = Some(number(&min));
     }
-    if let Some(damaged) = given("damaged") {
-        let (topic, partition) = topic_partition(&damaged);
-        request.damaged = vec![world.at(topic, partition)];
+    if let Some(corrupt) = given("damaged") {
+        let (topic, partition) = topic_partition(&corrupt);
+        request.corrupt = vec![world.at(topic, partition)];
     }
     if let Some(missing) = given("missing") {
         let (topic, partition) = topic_partition(&missing);

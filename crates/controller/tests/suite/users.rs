@@ -59,7 +59,7 @@ fn one_controller_is_silent() -> Controllers {
 }
 
 #[test]
-fn each_user_of_a_request_is_changed_or_refused_by_itself() {
+fn each_user_of_a_request_is_changed_or_rejected_automatically() {
     let mut world = World::new(ClusterSettings::default());
     let long = "z".repeat(1025);
     let set =
@@ -99,7 +99,7 @@ fn initial_users_are_in_the_entry_that_forms_the_cluster_even_if_a_controller_is
 }
 
 #[test]
-fn a_token_needs_a_key_a_real_login_and_users_as_principals() {
+fn a_token_needs_a_key_a_real_authentication_and_users_as_principals() {
     let mut world = World::new(with_tokens());
     let hmac = issue(&mut world, create_token(None, &[], -1));
     let requests = [create_token(None, &[], -1), renew_token(&hmac, -1), expire_token(&hmac, -1)];

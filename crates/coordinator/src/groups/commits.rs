@@ -15,7 +15,7 @@ use raftsman_protocol::messages::offset_commit::{OffsetCommitRequest, OffsetComm
 use raftsman_types::ErrorCode;
 
 use super::consumer::{Committer, consumer_group};
-use super::offsets::{Keep, Outcome, decide_commit, pending_offsets_of, refused_commit};
+use super::offsets::{Keep, Outcome, decide_commit, pending_offsets_of, rejected_commit};
 use super::serve::{has_epochs, only_stores_offsets};
 use super::streams::streams_group;
 use super::{EventContext, Groups, Reply, State};
@@ -47,7 +47,7 @@ impl Groups {
                 ctx.write(records);
                 reply
             }
-            Err(error) => refused_commit(request, error),
+            Err(error) => rejected_commit(request, error),
         };
         ctx.reply(origin.request, Reply::OffsetCommit(reply));
     }
@@ -76,7 +76,7 @@ impl Groups {
                 ctx.write_in_transaction(producer, records);
                 reply
             }
-            Err(error) => refused_commit(request, error),
+            Err(error) => rejected_commit(request, error),
         };
         ctx.reply(origin.request, Reply::OffsetCommit(reply));
     }

@@ -14,7 +14,7 @@ use crate::ClientPattern;
 use crate::runtime::DeletedTopic;
 
 /// How many deleted topics are remembered.
-const RECENT_MAX: usize = 1_000;
+const MAX_RECENT: usize = 1_000;
 /// The pause before a refused write is repeated.
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -37,7 +37,7 @@ impl DeletedTopics {
 
     pub fn note(&mut self, ctx: &mut EventContext<'_>, topics: &[DeletedTopic]) {
         self.recent.extend(topics.iter().cloned());
-        self.recent.drain(..self.recent.len().saturating_sub(RECENT_MAX));
+        self.recent.drain(..self.recent.len().saturating_sub(MAX_RECENT));
         self.write(ctx, topics.to_vec(), &|_| true);
     }
 

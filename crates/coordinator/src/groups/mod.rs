@@ -18,7 +18,7 @@ mod deleted_topics;
 mod expiry;
 mod offsets;
 mod pace;
-mod refusal;
+mod rejection;
 mod report;
 mod request;
 mod serve;
@@ -199,7 +199,7 @@ impl Machine for Groups {
 
     /// Memory is ahead of the log only for classic groups, groups that change their protocol, and
     /// deleted topics.
-    fn refused(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> Vec<RequestId> {
+    fn rejected(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> Vec<RequestId> {
         if self.deleted_topics.retry_later(ctx, subject) {
             return Vec::new();
         }

@@ -12,10 +12,10 @@ use raftsman_types::ErrorCode;
 use rand::Rng;
 
 use super::classic::{Group, describe_absent, describe_stored, list_stored};
-use super::consumer::{Draft, consumer_group, refused_description};
+use super::consumer::{Draft, consumer_group, rejected_description};
 use super::offsets::{
     Outcome, decide_delete_group, decide_delete_offsets, fetch, fetch_stable, pending_offsets, pending_offsets_of,
-    refused_delete, refused_fetch,
+    rejected_delete, rejected_fetch,
 };
 use super::share::share_group;
 use super::state::consumer::ConsumerGroup;
@@ -26,7 +26,7 @@ use crate::runtime::Origin;
 impl Groups {
     pub(super) fn serve(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &Request, rng: &mut dyn Rng) {
         if let Err(error) = request.check(ctx.config) {
-            ctx.reply(origin.request, request.refusal(origin.version, error));
+            ctx.reply(origin.request, request.rejection(origin.version, error));
             return;
         }
         if let Some(group_id) = request.group_id() {
@@ -50,16 +50,16 @@ impl Groups {
         match request {
             // The name is taken by a group of another kind.
             Request::JoinGroup(_) if is_share_group || streams.is_some_and(|group| !group.is_empty()) => {
-                ctx.reply(origin.request, request.refusal(origin.version, ErrorCode::InconsistentGroupProtocol));
+                ctx.reply(origin.request, request.rejection(origin.version, ErrorCode::InconsistentGroupProtocol));
             }
             Request::ConsumerGroupHeartbeat(..) if is_share_group || streams.is_some() => {
-                ctx.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
+                ctx.reply(origin.request, request.rejection(origin.version, ErrorCode::GroupIdNotFound));
             }
             Request::ShareGroupHeartbeat(_) if streams.is_some() => {
-                ctx.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
+                ctx.reply(origin.request, request.rejection(origin.version, ErrorCode::GroupIdNotFound));
             }
             Request::OffsetCommit(_) | Request::TxnOffsetCommit(..) | Request::OffsetDelete(_) if is_share_group => {
-                ctx.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
+                ctx.reply(origin.request, request.rejection(origin.version, ErrorCode::GroupIdNotFound));
             }
             Request::JoinGroup(join) => self.join(ctx, origin, join, rng),
             Request::SyncGroup(sync) => self.sync(ctx, origin, sync),
@@ -122,7 +122,7 @@ impl Groups {
         if !self.classic.contains_key(&request.group_id) {
             if !request.member_id.is_empty() {
                 let reply =
-                    classic::refused_join(origin.version, ErrorCode::UnknownMemberId, request.member_id.clone());
+                    classic::rejected_join(origin.version, ErrorCode::UnknownMemberId, request.member_id.clone());
                 ctx.reply(origin.request, Reply::JoinGroup(reply));
                 return;
             }
@@ -143,21 +143,22 @@ impl Groups {
         }
         match self.classic.get_mut(&request.group_id) {
             Some(group) => group.sync(ctx, origin, request),
-            None => ctx.reply(origin.request, Reply::SyncGroup(classic::refused_sync(ErrorCode::UnknownMemberId))),
+            None => ctx.reply(origin.request, Reply::SyncGroup(classic::rejected_sync(ErrorCode::UnknownMemberId))),
         }
     }
 
     fn heartbeat(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &HeartbeatRequest) {
         if let Some(group) = consumer_group(ctx.state, &request.group_id) {
             let error = self.heartbeat_in_consumer_group(ctx, request, group);
-            ctx.reply(origin.request, Request::Heartbeat(request.clone()).refusal(origin.version, error));
+            ctx.reply(origin.request, Request::Heartbeat(request.clone()).rejection(origin.version, error));
             return;
         }
         match self.classic.get_mut(&request.group_id) {
             Some(group) => group.heartbeat(ctx, origin, request),
             None => {
-                let refusal = Request::Heartbeat(request.clone()).refusal(origin.version, ErrorCode::UnknownMemberId);
-                ctx.reply(origin.request, refusal);
+                let rejection =
+                    Request::Heartbeat(request.clone()).rejection(origin.version, ErrorCode::UnknownMemberId);
+                ctx.reply(origin.request, rejection);
             }
         }
     }
@@ -175,7 +176,7 @@ impl Groups {
                 ctx.reply(origin.request, Reply::LeaveGroup(classic::left(unknown, Vec::new())));
             }
             None => {
-                let members = request.members.iter().map(|member| classic::answer_to(member, unknown)).collect();
+                let members = request.members.iter().map(|member| classic::response_to(member, unknown)).collect();
                 ctx.reply(origin.request, Reply::LeaveGroup(classic::left(ErrorCode::None, members)));
             }
         }
@@ -201,7 +202,7 @@ impl Groups {
                 ctx.write(records);
                 reply
             }
-            Err(error) => refused_delete(error),
+            Err(error) => rejected_delete(error),
         };
         ctx.reply(origin.request, Reply::OffsetDelete(reply));
     }
@@ -219,16 +220,16 @@ impl Groups {
     }
 
     fn describe_consumer_group(&self, ctx: &mut EventContext<'_>, origin: &Origin, group_id: &Str) {
-        let refuse = |what: &str| {
+        let reject = |what: &str| {
             let message = Str::from(format!("Group {group_id} {what}."));
-            refused_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
+            rejected_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
         };
         let described = match consumer_group(ctx.state, group_id) {
             Some(group) => group.describe(group_id, ctx.config, &self.image),
             None if self.classic.contains_key(group_id) || only_stores_offsets(ctx.stored, group_id) => {
-                refuse("is not a consumer group")
+                reject("is not a consumer group")
             }
-            None => refuse("not found"),
+            None => reject("not found"),
         };
         ctx.reply(origin.request, Reply::DescribeConsumerGroup(Box::new(described)));
     }
@@ -248,7 +249,7 @@ impl Groups {
     fn delete(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, group_id: &Str) {
         let stored = ctx.state.group(group_id);
         let group = self.classic.get_mut(group_id);
-        let answer = match group {
+        let response = match group {
             None if !only_stores_offsets(ctx.stored, group_id) => ErrorCode::GroupIdNotFound,
             Some(group) if group.is_in_use() => ErrorCode::NonEmptyGroup,
             None if consumer_group(ctx.state, group_id).is_some_and(|group| !group.is_empty()) => {
@@ -271,7 +272,7 @@ impl Groups {
                 ErrorCode::None
             }
         };
-        ctx.reply(origin.request, Reply::DeleteGroup(answer));
+        ctx.reply(origin.request, Reply::DeleteGroup(response));
     }
 }
 
@@ -287,7 +288,7 @@ fn fetch_offsets(
         Some(group) => group.check_fetch(member_id, epoch),
         None => streams_group(ctx.state, &asked.group_id).map_or(Ok(()), |group| group.check_fetch(member_id, epoch)),
     };
-    let fetched = allowed.map_or_else(|error| refused_fetch(&asked.group_id, error), |()| read(ctx.stored));
+    let fetched = allowed.map_or_else(|error| rejected_fetch(&asked.group_id, error), |()| read(ctx.stored));
     ctx.reply(origin.request, Reply::OffsetFetch(fetched));
 }
 

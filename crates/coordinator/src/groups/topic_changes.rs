@@ -5,7 +5,7 @@ use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_protocol::Str;
 
 /// The most names that are kept. Beyond that, all groups check their topics again.
-const NAMES_MAX: usize = 10_000;
+const MAX_NAMES: usize = 10_000;
 
 /// The topics that have changed lately, so that a group checks its topics again only if one of them
 /// is among those.
@@ -27,7 +27,7 @@ impl TopicChanges {
             names.dedup();
             self.names.extend(names);
         }
-        if self.names.len() > NAMES_MAX || !racks(before).eq(racks(after)) || before.acls != after.acls {
+        if self.names.len() > MAX_NAMES || !racks(before).eq(racks(after)) || before.acls != after.acls {
             *self = TopicChanges::default();
         }
     }

@@ -72,7 +72,7 @@ impl<'a, M: Machine> EventContext<'a, M> {
 
     /// Sends a request to another broker, under the same condition. The machine remembers that it
     /// waits for the answer. Therefore, if the log refuses this step's records, it is told with
-    /// [`Machine::refused`].
+    /// [`Machine::rejected`].
     pub fn call(&mut self, call: M::Call) {
         self.call_if_written(call);
         self.is_ahead = true;
@@ -100,7 +100,7 @@ impl<'a, M: Machine> EventContext<'a, M> {
     }
 
     /// Writes a record that memory already contains. If the log refuses it, the machine is told
-    /// with [`Machine::refused`].
+    /// with [`Machine::rejected`].
     pub fn write_remembered(&mut self, record: M::Record) {
         self.records.push(record);
         self.is_ahead = true;

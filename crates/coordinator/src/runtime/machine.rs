@@ -62,7 +62,7 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// ([`EventContext::write_remembered`], [`EventContext::call`]). Brings the memory of this subject, and of no
     /// other, back to the state, and returns the waiting requests that it has dropped. It may only
     /// set timers.
-    fn refused(
+    fn rejected(
         &mut self,
         _ctx: &mut EventContext<'_, Self>,
         _subject: &<Self::Record as Record>::Subject,

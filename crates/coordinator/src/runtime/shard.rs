@@ -30,7 +30,7 @@ pub struct Now {
 /// An input of a shard.
 #[derive(Debug)]
 pub enum Event<'a, M: Machine> {
-    /// A client's request. It is answered by exactly one [`Effect::Reply`] or [`Effect::Refuse`],
+    /// A client's request. It is answered by exactly one [`Effect::Reply`] or [`Effect::Reject`],
     /// now or later.
     Request(&'a Origin, &'a M::Request),
     /// The time of [`Shard::next_deadline`] has come. A tick handles one timer, so that a write
@@ -73,7 +73,7 @@ pub enum Effect<M: Machine> {
     /// Answer a request.
     Reply { request: RequestId, reply: M::Reply },
     /// Refuse a request with an error of the coordinator.
-    Refuse { request: RequestId, error: ErrorCode },
+    Reject { request: RequestId, error: ErrorCode },
     /// Log an incident.
     Report(Incident),
 }
@@ -142,7 +142,7 @@ impl<M: Machine> Shard<M> {
             Event::Request(origin, request) => Input::Request(origin, request),
             Event::TopicsDeleted(topics) => Input::TopicsDeleted(topics),
             Event::TopicsChanged(image) => Input::TopicsChanged(image),
-            Event::CallResult(answer) => Input::CallResult(answer),
+            Event::CallResult(response) => Input::CallResult(response),
             Event::Tick => return self.tick(now, rng, effects),
             Event::TransactionEnded(producer, end) => return self.end_transaction(producer, end),
             Event::Appended => return self.appended(effects),
@@ -230,18 +230,18 @@ impl<M: Machine> Shard<M> {
             );
             let mut seen = HashSet::new();
             for record in records.iter().filter(|record| seen.insert(record.subject())) {
-                requests.extend(self.machine.refused(&mut ctx, &record.subject()));
+                requests.extend(self.machine.rejected(&mut ctx, &record.subject()));
             }
             debug_assert!(ctx.records.is_empty() && ctx.outgoing.is_empty(), "a refusal only sets timers");
         }
-        effects.extend(requests.into_iter().map(|request| Effect::Refuse { request, error }));
+        effects.extend(requests.into_iter().map(|request| Effect::Reject { request, error }));
     }
 
     fn abandoned(&mut self, error: ErrorCode, effects: &mut Vec<Effect<M>>) {
         let in_flight = self.in_flight.take().into_iter().flat_map(|ctx| ctx.outgoing);
         let in_flight = in_flight.filter_map(|(message, _)| message.request());
         let waiting = in_flight.chain(self.deferred.drain()).chain(self.machine.abandon());
-        effects.extend(waiting.map(|request| Effect::Refuse { request, error }));
+        effects.extend(waiting.map(|request| Effect::Reject { request, error }));
         self.deadlines = Deadlines::default();
     }
 }

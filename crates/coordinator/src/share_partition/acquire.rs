@@ -5,7 +5,7 @@ use super::spans::Span;
 use super::{Limits, SharePartition, Status};
 
 /// A read passes over at most this many more unavailable offsets than it has available ones.
-const PASSED_OVER_MAX: i64 = 16;
+const MAX_PASSED_OVER: i64 = 16;
 
 /// A batch that was read from the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,7 +51,7 @@ impl SharePartition {
     pub fn offsets_to_read(&self, limits: &Limits, records_max: i64) -> i64 {
         let Some(from) = self.next_offset(limits) else { return 0 };
         let (mut left, mut available, mut end) = (records_max, 0, from);
-        let is_near = |next: Offset, available: i64| next - from - available <= available + PASSED_OVER_MAX;
+        let is_near = |next: Offset, available: i64| next - from - available <= available + MAX_PASSED_OVER;
         for (first, span) in self.spans.iter().filter(|(_, span)| span.status == Status::Available) {
             if !is_near(first, available) {
                 return end - from;
@@ -126,8 +126,8 @@ impl SharePartition {
                 taken.left = Some(0);
             }
             taken.left = taken.left.or(few);
-            let room = if wish.is_strict { wish.records_max - taken.count } else { i64::MAX };
-            let last = last.min(first.saturating_add(room.min(taken.left.unwrap_or(i64::MAX)) - 1));
+            let space = if wish.is_strict { wish.records_max - taken.count } else { i64::MAX };
+            let last = last.min(first.saturating_add(space.min(taken.left.unwrap_or(i64::MAX)) - 1));
             if last < first {
                 return;
             }
@@ -151,8 +151,8 @@ impl SharePartition {
         taken: &mut Acquisition,
     ) {
         let first = first.max(self.end);
-        let room = if wish.is_strict { wish.records_max - taken.count } else { i64::MAX };
-        let last = last.min(first.saturating_add(room - 1));
+        let space = if wish.is_strict { wish.records_max - taken.count } else { i64::MAX };
+        let last = last.min(first.saturating_add(space - 1));
         if taken.left.is_none() && first == self.end && first <= last && self.end - self.start < limits.records {
             self.spans.push(first, Span { last, status: status.clone(), deliveries: 1, together: last - first + 1 });
             self.end = last + 1;

@@ -40,8 +40,8 @@ fn members_share_the_records_and_finish_them() {
     let mut partition = partition();
     assert_eq!(acquire(&mut partition, "a", 5, &[(10, 12), (13, 19), (20, 25)]), [(10, 19, 1)], "whole batches");
     assert_eq!(acquire(&mut partition, "b", 5, &[(10, 12), (13, 19), (20, 25)]), [(20, 25, 1)]);
-    let refused = partition.acknowledge(at(1), &LIMITS, "b", &say(19, 20, Acknowledgement::Accept));
-    assert_eq!(refused, Err(ErrorCode::InvalidRecordState));
+    let rejected = partition.acknowledge(at(1), &LIMITS, "b", &say(19, 20, Acknowledgement::Accept));
+    assert_eq!(rejected, Err(ErrorCode::InvalidRecordState));
     partition.acknowledge(at(1), &LIMITS, "b", &say(20, 25, Acknowledgement::Accept)).unwrap();
     assert_eq!((partition.start(), partition.finished_count()), (10, 6));
     let kinds = [Acknowledgement::Accept, Acknowledgement::Release, Acknowledgement::Reject];
@@ -70,7 +70,7 @@ fn only_what_can_be_acquired_has_to_be_read() {
 }
 
 #[test]
-fn a_member_is_refused_that_comes_after_another_has_finished_its_record() {
+fn a_member_is_rejected_that_comes_after_another_has_finished_its_record() {
     let mut partition = partition();
     acquire(&mut partition, "a", 1, &[(10, 10)]);
     partition.expire(at(40), &LIMITS);
@@ -96,8 +96,8 @@ fn a_record_is_named_once_in_a_request() {
             .collect::<Vec<_>>()
     };
     for (first, second) in [((10, 12), (11, 14)), ((11, 14), (10, 10))] {
-        let refused = partition.acknowledge(at(1), &LIMITS, "a", &both(first, second));
-        assert_eq!(refused, Err(ErrorCode::InvalidRequest), "{first:?}, {second:?}");
+        let rejected = partition.acknowledge(at(1), &LIMITS, "a", &both(first, second));
+        assert_eq!(rejected, Err(ErrorCode::InvalidRequest), "{first:?}, {second:?}");
     }
     partition.acknowledge(at(1), &LIMITS, "a", &both((10, 12), (13, 14))).unwrap();
     assert_eq!((partition.start(), partition.finished_count()), (10, 2));

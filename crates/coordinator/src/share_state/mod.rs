@@ -189,7 +189,7 @@ impl Machine for ShareState {
                 let all = ctx.state.keys();
                 forget(ctx, all.filter(|key| self.image.topic(TopicId(key.topic)).is_none()));
             }
-            Input::CallResult(answer) => match answer {},
+            Input::CallResult(response) => match response {},
         }
     }
 

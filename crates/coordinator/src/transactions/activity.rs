@@ -7,9 +7,9 @@ use super::{EventContext, Partition, Record, Request, Status, Timer, Transaction
 use crate::runtime::{Deadlines, Origin, RequestId, TransactionalProducer};
 
 /// How long a request waits for a transaction to end. Then its client asks again.
-const PATIENCE: Duration = Duration::from_secs(1);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a broker's request waits. It covers many transactions, and the slowest one delays all.
-const PATIENCE_OF_BROKERS: Duration = Duration::from_millis(100);
+const BROKERS_TIMEOUT: Duration = Duration::from_millis(100);
 /// The first version of AddPartitionsToTxn that brokers send.
 const OF_BROKERS_FROM: i16 = 4;
 
@@ -54,8 +54,8 @@ impl HeldRequest {
     /// When its client is told to ask again.
     fn until(&self) -> Option<MonotonicTime> {
         let is_of_broker = matches!(self.request, Request::AddPartitions(_)) && self.origin.version >= OF_BROKERS_FROM;
-        let patience = if is_of_broker { PATIENCE_OF_BROKERS } else { PATIENCE };
-        (!self.awaits_producer_id).then(|| self.came_at + patience)
+        let max_wait = if is_of_broker { BROKERS_TIMEOUT } else { WAIT_TIMEOUT };
+        (!self.awaits_producer_id).then(|| self.came_at + max_wait)
     }
 }
 
@@ -99,13 +99,13 @@ impl Activity {
 
     /// The error for a commit without records. It is retriable for a short time, in which the
     /// records may still arrive.
-    pub fn refuse_early_commit(&mut self, sender: TransactionalProducer, now: MonotonicTime) -> ErrorCode {
+    pub fn reject_early_commit(&mut self, sender: TransactionalProducer, now: MonotonicTime) -> ErrorCode {
         let first = match self.early_commit {
             Some((known, first)) if known == sender => first,
             _ => now,
         };
         self.early_commit = Some((sender, first));
-        if now < first + PATIENCE { ErrorCode::ConcurrentTransactions } else { ErrorCode::InvalidTxnState }
+        if now < first + WAIT_TIMEOUT { ErrorCode::ConcurrentTransactions } else { ErrorCode::InvalidTxnState }
     }
 
     /// Takes the requests whose time is over.

@@ -109,7 +109,7 @@ impl Transactions {
     }
 
     /// Removes the markers that are committed, and resumes the requests that waited for them.
-    pub(super) fn deferred_answered(
+    pub(super) fn deferred_completed(
         &mut self,
         ctx: &mut EventContext<'_>,
         asked: &Markers,

@@ -52,7 +52,7 @@ impl Transactions {
     }
 
     /// Handles the results of a call for markers, including failures to reach a leader.
-    pub(super) fn markers_answered(
+    pub(super) fn on_markers_response(
         &mut self,
         ctx: &mut EventContext<'_>,
         asked: Markers,

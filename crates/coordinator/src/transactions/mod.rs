@@ -18,7 +18,7 @@ mod init_producer_id;
 mod list;
 mod markers;
 mod record;
-mod refusal;
+mod rejection;
 mod request;
 mod serve;
 #[cfg(test)]
@@ -98,11 +98,11 @@ impl Machine for Transactions {
             Input::Timer(id, Timer::Wake) => self.wake(ctx, &id),
             Input::Timer(first, Timer::Expiry) => self.expire(ctx, &first),
             Input::Timer(id, Timer::DeferredMarkers) => self.send_deferred(ctx, &id),
-            Input::CallResult(CallResult::ProducerId(id, outcome)) => self.producer_id_answered(ctx, &id, outcome),
+            Input::CallResult(CallResult::ProducerId(id, outcome)) => self.on_producer_id_response(ctx, &id, outcome),
             Input::CallResult(CallResult::Markers(asked, outcomes)) if asked.is_deferred => {
-                self.deferred_answered(ctx, &asked, &outcomes);
+                self.deferred_completed(ctx, &asked, &outcomes);
             }
-            Input::CallResult(CallResult::Markers(asked, outcomes)) => self.markers_answered(ctx, asked, &outcomes),
+            Input::CallResult(CallResult::Markers(asked, outcomes)) => self.on_markers_response(ctx, asked, &outcomes),
             Input::TopicsChanged(image) => {
                 self.omits_tags = !may_write_tags(image) && !image.features.contains_key(TRANSACTION_VERSION);
                 self.set_image(ctx, image);
@@ -119,7 +119,7 @@ impl Machine for Transactions {
         self.written(record, deadlines);
     }
 
-    fn refused(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
+    fn rejected(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
         self.forget_calls(ctx, id)
     }
 

@@ -34,7 +34,7 @@ impl Transactions {
             return ctx.reply(origin.request, Reply::List(Ok(list(ctx.state, filter, ctx.now.wall))));
         }
         let Some(id) = request.transactional_id().filter(|id| !id.is_empty()).map(Str::detached) else {
-            return ctx.reply(origin.request, request.refusal(ErrorCode::InvalidRequest));
+            return ctx.reply(origin.request, request.rejection(ErrorCode::InvalidRequest));
         };
         ctx.judge_by([id.clone()]);
         let mut current = ctx.state.get(&id).cloned();
@@ -45,7 +45,7 @@ impl Transactions {
                 ctx.reply(origin.request, Reply::Describe(Box::new(describe(&id, stored, left))));
             }
             (Request::Describe(_), None) => {
-                ctx.reply(origin.request, request.refusal(ErrorCode::TransactionalIdNotFound));
+                ctx.reply(origin.request, request.rejection(ErrorCode::TransactionalIdNotFound));
             }
             _ => {
                 let asked = OpenRequest { origin, request, came_at: ctx.now.monotonic };
@@ -56,7 +56,7 @@ impl Transactions {
     }
 
     /// Handles the result of a call for an unused producer id.
-    pub(super) fn producer_id_answered(
+    pub(super) fn on_producer_id_response(
         &mut self,
         ctx: &mut EventContext<'_>,
         id: &Str,
@@ -72,7 +72,7 @@ impl Transactions {
             }
             Err(error) => {
                 for held in activity.held.extract_if(.., |held| held.awaits_producer_id) {
-                    ctx.reply(held.origin.request, held.request.refusal(error));
+                    ctx.reply(held.origin.request, held.request.rejection(error));
                 }
             }
         }
@@ -91,12 +91,12 @@ impl Transactions {
         let OpenRequest { origin, request, .. } = asked;
         loop {
             match self.judge(ctx, current.as_deref(), origin, request) {
-                Err(error) => ctx.reply(origin.request, request.refusal(error)),
+                Err(error) => ctx.reply(origin.request, request.rejection(error)),
                 Ok(Decision::Reply(reply)) => ctx.reply(origin.request, reply),
                 Ok(Decision::Write(next, _)) if is_too_large(ctx, id, &next) => {
                     let (partitions, limit) = (next.partitions.len(), ctx.max_record_bytes);
                     ctx.report(Incident::TransactionTooLarge { id: id.clone(), partitions, limit });
-                    ctx.reply(origin.request, request.refusal(ErrorCode::UnknownServerError));
+                    ctx.reply(origin.request, request.rejection(ErrorCode::UnknownServerError));
                 }
                 Ok(Decision::Write(next, reply)) => {
                     self.write(ctx, id, current, next);
@@ -109,8 +109,8 @@ impl Transactions {
                     continue;
                 }
                 Ok(Decision::IsEarly(sender)) => {
-                    let error = self.activity(id).refuse_early_commit(sender, ctx.now.monotonic);
-                    ctx.reply(origin.request, request.refusal(error));
+                    let error = self.activity(id).reject_early_commit(sender, ctx.now.monotonic);
+                    ctx.reply(origin.request, request.rejection(error));
                 }
                 Ok(Decision::AwaitEnd) => self.hold(id, asked, false),
                 Ok(Decision::AwaitProducerId) => {

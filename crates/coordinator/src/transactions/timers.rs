@@ -45,7 +45,7 @@ impl Transactions {
         let status = current.as_ref().map(|stored| stored.status);
         let activity = self.timer_came_up(id, now);
         for held in activity.take_late(now) {
-            ctx.reply(held.origin.request, held.request.refusal(ErrorCode::ConcurrentTransactions));
+            ctx.reply(held.origin.request, held.request.rejection(ErrorCode::ConcurrentTransactions));
         }
         // Entries that do not fit the stored status are left over from a record that the log
         // refused.

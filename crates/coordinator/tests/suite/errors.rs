@@ -111,14 +111,14 @@ const CASES: &[(&str, &str)] = &[
 #[test]
 fn every_error_has_its_cause() {
     for (line, expected) in CASES {
-        let answer = run(&mut bench(), line);
-        assert!(answer.contains(expected), "{line}: {answer}, not {expected}");
+        let response = run(&mut bench(), line);
+        assert!(response.contains(expected), "{line}: {response}, not {expected}");
     }
 }
 
 /// Java's consumer ends at every other error of these APIs.
 #[test]
-fn a_coordinator_that_cannot_answer_yet_sends_no_client_away_for_good() {
+fn a_coordinator_that_is_not_ready_returns_only_retriable_errors() {
     let (loading, unavailable) = (ErrorCode::CoordinatorLoadInProgress, ErrorCode::CoordinatorNotAvailable);
     let cases = [
         ("heartbeat g member=m", loading, "heartbeat NONE"),
@@ -131,8 +131,8 @@ fn a_coordinator_that_cannot_answer_yet_sends_no_client_away_for_good() {
     ];
     for (line, error, expected) in cases {
         let request = Line::parse(line).request().expect("a request");
-        let refusal = RequestOutcome::Reply(Box::new(request.refusal(3, error)));
-        assert_eq!(show(&Seen::Answered(RequestId(1), refusal)), format!("#1 {expected}"), "{line}, {error}");
+        let rejection = RequestOutcome::Reply(Box::new(request.rejection(3, error)));
+        assert_eq!(show(&Seen::Responded(RequestId(1), rejection)), format!("#1 {expected}"), "{line}, {error}");
     }
 }
 

@@ -12,7 +12,7 @@ use crate::memory::measured;
 fn cost(bench: &mut Bench, line: &str, numbers: std::ops::Range<usize>) -> usize {
     let costs = numbers.map(|number| {
         let request = Line::parse(&line.replace("{}", &number.to_string())).request().expect("a request");
-        measured(|| bench.answer(1, "c", &request)).1
+        measured(|| bench.respond(1, "c", &request)).1
     });
     costs.collect::<Vec<_>>().into_iter().rev().take(5).min().expect("there are lines")
 }

@@ -182,7 +182,9 @@ impl Group {
             request,
             Subscriber { caller: Caller::of(Principal::anonymous()), authorizer: Authorizer::NONE },
         );
-        let Reply::ConsumerGroupHeartbeat(reply) = self.bench.answer(1, "c", &request) else { panic!("another reply") };
+        let Reply::ConsumerGroupHeartbeat(reply) = self.bench.respond(1, "c", &request) else {
+            panic!("another reply")
+        };
         assert_eq!(reply.error_code, 0, "{:?}", reply.error_message);
         *reply
     }

@@ -23,8 +23,8 @@ fn transactions_still_go_as_they_went() {
     check::<Transactions>("transactions");
 }
 
-fn check<M: Scripted>(folder: &str) {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts").join(folder);
+fn check<M: Scripted>(dir: &str) {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts").join(dir);
     let entries = std::fs::read_dir(directory).expect("the folder of transcripts");
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
     files.retain(|file| file.extension().is_some_and(|extension| extension == "txt"));
@@ -97,7 +97,7 @@ impl Scripted for Groups {
 
     fn run(bench: &mut Bench, line: &Line) -> Vec<Seen> {
         if line.verb == "created" || line.verb == "initialized" {
-            let answer = match bench.calls.remove(0) {
+            let response = match bench.calls.remove(0) {
                 Call::CreateTopics(asked) => CallResult::TopicsCreated {
                     group_id: asked.group_id,
                     failure: line.text("failure").map(String::from),
@@ -107,7 +107,7 @@ impl Scripted for Groups {
                     CallResult::SharePartitionsInitialized(asked)
                 }
             };
-            return bench.answer_call(answer);
+            return bench.respond_to_call(response);
         }
         let image = consumer::change(&bench.image, line).unwrap_or_else(|| panic!("{} is no command", line.verb));
         bench.change_topics(image)

@@ -29,7 +29,7 @@ fn request(line: &str) -> Request {
 }
 
 fn ask(bench: &mut Bench, version: i16, line: &str) -> Reply {
-    bench.answer(version, "c", &request(line))
+    bench.respond(version, "c", &request(line))
 }
 
 /// Writes a message in a version and reads it back.
@@ -112,11 +112,11 @@ const LINES: &[(&str, RangeInclusive<i16>)] = &[
 ];
 
 #[test]
-fn every_answer_fits_every_version() {
+fn every_response_fits_every_version() {
     for (line, versions) in LINES {
         for version in versions.clone() {
             check(ask(&mut bench(), version, line), version, line);
-            check(request(line).refusal(version, ErrorCode::NotCoordinator), version, line);
+            check(request(line).rejection(version, ErrorCode::NotCoordinator), version, line);
         }
     }
 }

@@ -40,7 +40,7 @@ struct DrivenShard {
     open: BTreeSet<RequestId>,
     log: Vec<Record>,
     last_write: WriteId,
-    refuse_next: bool,
+    reject_next: bool,
     rng: SmallRng,
     /// Member ids the shard has given out, so that later requests can name them.
     members: Vec<Str>,
@@ -64,7 +64,7 @@ fn live(data: &[u8]) {
         open: BTreeSet::new(),
         log: Vec::new(),
         last_write: WriteId(0),
-        refuse_next: false,
+        reject_next: false,
         rng: SmallRng::seed_from_u64(1),
         members: Vec::new(),
     };
@@ -88,7 +88,7 @@ impl DrivenShard {
         match input.below(12) {
             0 => self.pass(u64::from(input.short())),
             1 => self.step(Event::Committed(self.last_write)),
-            2 => self.refuse_next = true,
+            2 => self.reject_next = true,
             3 => self.reload(),
             _ => {
                 let version = i16::from(input.byte() % 10);
@@ -143,8 +143,8 @@ impl DrivenShard {
             for effect in std::mem::take(&mut effects) {
                 match effect {
                     Effect::Append { write, records, .. } => {
-                        let refused = std::mem::take(&mut self.refuse_next);
-                        let outcome = match refused {
+                        let rejected = std::mem::take(&mut self.reject_next);
+                        let outcome = match rejected {
                             true => Event::NotAppended(ErrorCode::NotCoordinator),
                             false => {
                                 self.last_write = write;
@@ -163,7 +163,7 @@ impl DrivenShard {
                             self.members.push(joined.member_id.clone());
                         }
                     }
-                    Effect::Refuse { request, .. } => {
+                    Effect::Reject { request, .. } => {
                         assert!(self.open.remove(&request), "{request:?} is refused after its answer");
                     }
                     // Calls to other brokers get no answer; groups must cope with that.
@@ -179,7 +179,7 @@ impl DrivenShard {
         let event = Event::Abandoned(ErrorCode::NotCoordinator);
         self.shard.step(now(self.now_ms), event, &mut self.rng, &mut effects);
         for effect in effects {
-            let Effect::Refuse { request, .. } = effect else { panic!("a dropped shard only refuses") };
+            let Effect::Reject { request, .. } = effect else { panic!("a dropped shard only refuses") };
             assert!(self.open.remove(&request), "{request:?} is refused after its answer");
         }
         assert!(self.open.is_empty(), "a dropped shard leaves {:?} waiting", self.open);
@@ -242,8 +242,8 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         request[2] = 0;
         whole.extend(request);
     }
-    let refused = [&life[..], &[2], &encoded(0, 3, body(&sync, 3)), &[3]].concat();
-    vec![life, whole, refused]
+    let rejected = [&life[..], &[2], &encoded(0, 3, body(&sync, 3)), &[3]].concat();
+    vec![life, whole, rejected]
 }
 
 fn body(message: &impl Message, version: i16) -> Vec<u8> {

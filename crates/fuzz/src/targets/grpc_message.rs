@@ -127,7 +127,7 @@ messages![
     replica::Data,
     replica::SubscriptionState,
     replica::Diverging,
-    replica::Refused,
+    replica::Rejected,
     replica::Watermarks,
 ];
 

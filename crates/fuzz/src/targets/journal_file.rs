@@ -13,11 +13,11 @@ use crate::memory::bounded;
 
 const PATH: &str = "/data/raftsman-journal-00000000000000000000-0000000000000001";
 const SALT: u64 = 1;
-const FRAMES_MAX: usize = 4;
+const MAX_FRAMES: usize = 4;
 
 pub(super) fn run(data: &[u8]) {
     let (mut input, mut file) = (Input::new(data), Vec::new());
-    for _ in 0..input.below(FRAMES_MAX + 1) {
+    for _ in 0..input.below(MAX_FRAMES + 1) {
         let entries = input.piece();
         file.extend(SALT.to_be_bytes());
         file.extend([entries.len() as u32, crc32c(entries)].into_iter().flat_map(u32::to_be_bytes));

@@ -60,8 +60,8 @@ fn check_batch(batch: &RecordBatch) {
             assert!(header.base_offset <= record.offset, "a record before its batch");
             assert!(record.offset <= header.last_offset(), "a record behind its batch");
         }
-        let room = if plain { batch.size_in_bytes() } else { UNPACKED };
-        assert!(unpacked <= room, "{unpacked} bytes of records in {room}");
+        let space = if plain { batch.size_in_bytes() } else { UNPACKED };
+        assert!(unpacked <= space, "{unpacked} bytes of records in {space}");
     });
     drop(bounded(batch.size_in_bytes(), beside, || batch.control_record()));
 }

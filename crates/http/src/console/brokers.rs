@@ -8,9 +8,9 @@ use raftsman_settings::ConfigKey;
 use raftsman_types::{ErrorCode, TopicPartition};
 use serde_json::{Value, json};
 
-use super::answer::{Answer, Failure, Json};
 use super::disks::Disks;
 use super::query::Query;
+use super::response::{Failure, HandlerResult, Json};
 use super::topics::describe_settings;
 use super::user::ConsoleUser;
 
@@ -18,7 +18,7 @@ use super::user::ConsoleUser;
 const MOVES: usize = 200;
 
 /// The log directories of all brokers that answer.
-pub(crate) async fn disks(user: ConsoleUser) -> Answer {
+pub(crate) async fn disks(user: ConsoleUser) -> HandlerResult {
     let disks = user.disks().await;
     let directory = |description| directory(description, &user);
     let brokers = disks.brokers.iter().map(|(id, directories)| {
@@ -41,7 +41,7 @@ fn directory(directory: &LogDirDescription, user: &ConsoleUser) -> Value {
 }
 
 /// The settings of a broker.
-pub(crate) async fn settings(user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn settings(user: ConsoleUser, query: Query) -> HandlerResult {
     let id: i32 = query.number("id")?.ok_or_else(|| Failure::bad_request("the parameter id is missing"))?;
     let resource = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
     let entries = user.client.describe_configs(&resource).await?;
@@ -49,7 +49,7 @@ pub(crate) async fn settings(user: ConsoleUser, query: Query) -> Answer {
 }
 
 /// The partitions whose replicas are being moved, and how far each new replica is.
-pub(crate) async fn moves(user: ConsoleUser) -> Answer {
+pub(crate) async fn moves(user: ConsoleUser) -> HandlerResult {
     let disks = user.disks().await;
     // As for ListPartitionReassignments, the user has to be allowed to describe the cluster.
     let image = if user.may_describe(Resource::Cluster) { user.image() } else { Arc::default() };

@@ -12,13 +12,13 @@ use raftsman_types::{BrokerId, Principal, is_internal_topic};
 use serde_json::{Value, json};
 
 use super::Shared;
-use super::answer::{Answer, Json};
 use super::feed::now_ms;
 use super::query::Query;
+use super::response::{HandlerResult, Json};
 use super::user::ConsoleUser;
 
 /// How long the page waits for a change before it asks again. Proxies give up after a minute.
-const PATIENCE: Duration = Duration::from_secs(25);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(25);
 /// Changes within this time are sent together.
 const GATHERING: Duration = Duration::from_millis(20);
 /// The most topics with a problem that are named.
@@ -27,9 +27,9 @@ const NAMED: usize = 20;
 const DRAWN: usize = 240;
 
 /// Answers at once without the parameter `seen`, else when something has changed since.
-pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     if let Some(seen) = query.number("seen")? {
-        console.feed.wait_for_news(seen, PATIENCE).await;
+        console.feed.wait_for_news(seen, WAIT_TIMEOUT).await;
         tokio::time::sleep(GATHERING).await;
     }
     // Read before the image, so that a change in between is only sent twice.

@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use super::Shared;
-use super::answer::{Answer, Failure, Json};
 use super::group::{Group, Kind, ask};
 use super::query::Query;
+use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;
 
 /// Groups in one answer. The page asks to type a part of the name if there are more.
@@ -24,7 +24,7 @@ const AT_ONCE: usize = 16;
 type Offsets = ByPartition<Option<ListedOffset>>;
 
 /// The groups whose names contain `find`, by name.
-pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
     let topic = query.get("topic");
     let mut listed = user.client.list_groups(&[], &[]).await?;
@@ -134,7 +134,7 @@ fn end(offsets: &Offsets, at: &TopicPartition) -> Option<i64> {
 }
 
 /// One group with its members and partitions.
-pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let name = query.need("name")?;
     let kind = Kind::look_up(&user.client, name).await?;
     let mut group = ask(user.client.clone(), name.to_owned(), kind).await?;

@@ -19,7 +19,7 @@ const FETCH_SITE: &str = "sec-fetch-site";
 
 /// Headers of every answer: only the page's own files are loaded and run, and no other site can
 /// embed them.
-pub(super) fn answer_headers() -> [(HeaderName, HeaderValue); 5] {
+pub(super) fn response_headers() -> [(HeaderName, HeaderValue); 5] {
     let policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
                   base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; \
                   trusted-types 'none'";
@@ -45,7 +45,7 @@ impl Guard {
     }
 
     /// Why a request is refused, or `None` if it may be answered.
-    pub fn refusal(&self, headers: &HeaderMap, is_for_data: bool, image: &MetadataImage) -> Option<String> {
+    pub fn rejection(&self, headers: &HeaderMap, is_for_data: bool, image: &MetadataImage) -> Option<String> {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let Some(host) = text(HOST.as_str()) else { return Some("the request has no Host header".to_owned()) };
         let name = host_name(host);
@@ -91,11 +91,11 @@ pub(crate) fn host_name(host: &str) -> String {
 mod tests {
     use super::*;
 
-    fn refusal(headers: &[(&str, &str)], is_for_data: bool) -> Option<String> {
+    fn rejection(headers: &[(&str, &str)], is_for_data: bool) -> Option<String> {
         let headers = headers
             .iter()
             .map(|(name, value)| (HeaderName::try_from(*name).unwrap(), HeaderValue::from_str(value).unwrap()));
-        Guard::new(["console.example.com", "kafka1"]).refusal(
+        Guard::new(["console.example.com", "kafka1"]).rejection(
             &headers.collect(),
             is_for_data,
             &MetadataImage::default(),
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_and_known_names_are_answered() {
+    fn addresses_and_known_names_get_responses() {
         for host in [
             "127.0.0.1:7092",
             "[::1]:7092",
@@ -113,28 +113,28 @@ mod tests {
             "console.example.com",
             "localhost.",
         ] {
-            assert_eq!(refusal(&[("host", host)], false), None, "{host}");
+            assert_eq!(rejection(&[("host", host)], false), None, "{host}");
         }
     }
 
     #[test]
-    fn names_that_other_sites_could_have_are_refused() {
+    fn names_that_other_sites_could_have_are_rejected() {
         for host in ["evil.example:7092", "127.0.0.1.evil.example", "localhost.evil.example", ""] {
-            assert!(refusal(&[("host", host), (HEADER, "1")], true).is_some(), "{host}");
+            assert!(rejection(&[("host", host), (HEADER, "1")], true).is_some(), "{host}");
         }
-        assert!(refusal(&[], false).is_some());
+        assert!(rejection(&[], false).is_some());
     }
 
     #[test]
     fn data_needs_the_header_and_the_same_site() {
         let host = ("host", "localhost:7092");
-        assert!(refusal(&[host], true).is_some());
-        assert_eq!(refusal(&[host, (HEADER, "1")], true), None);
-        assert_eq!(refusal(&[host, (HEADER, "1"), ("origin", "http://localhost:7092")], true), None);
+        assert!(rejection(&[host], true).is_some());
+        assert_eq!(rejection(&[host, (HEADER, "1")], true), None);
+        assert_eq!(rejection(&[host, (HEADER, "1"), ("origin", "http://localhost:7092")], true), None);
         for origin in ["http://evil.example", "http://localhost:8080", "null"] {
-            assert!(refusal(&[host, (HEADER, "1"), ("origin", origin)], true).is_some(), "{origin}");
+            assert!(rejection(&[host, (HEADER, "1"), ("origin", origin)], true).is_some(), "{origin}");
         }
         let behind_a_proxy = [host, (HEADER, "1"), ("origin", "https://console"), ("sec-fetch-site", "same-origin")];
-        assert_eq!(refusal(&behind_a_proxy, true), None);
+        assert_eq!(rejection(&behind_a_proxy, true), None);
     }
 }

@@ -6,11 +6,11 @@ use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityResponse,
 use raftsman_types::ErrorCode;
 use serde_json::{Value, json};
 
-use super::answer::{Answer, Json};
+use super::response::{HandlerResult, Json};
 use super::user::ConsoleUser;
 
 /// The list is empty for users who may not describe the cluster.
-pub(crate) async fn integrity(user: ConsoleUser) -> Answer {
+pub(crate) async fn integrity(user: ConsoleUser) -> HandlerResult {
     if !user.may_describe(Resource::Cluster) {
         return Ok(Json(json!({ "brokers": [] })));
     }

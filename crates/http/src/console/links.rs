@@ -5,13 +5,13 @@ use std::cmp::Reverse;
 use raftsman_client::link_status::{DescribedLink, Summary, is_general, known, notes, problems};
 use serde_json::{Value, json};
 
-use super::answer::{Answer, Json};
+use super::response::{HandlerResult, Json};
 use super::user::ConsoleUser;
 
 const TOPICS_PER_LINK: usize = 500;
 const MESSAGES_PER_LINK: usize = 20;
 
-pub(crate) async fn links(user: ConsoleUser) -> Answer {
+pub(crate) async fn links(user: ConsoleUser) -> HandlerResult {
     let links = user.client.describe_links(None).await?;
     Ok(Json(json!({ "links": links.iter().map(describe).collect::<Value>() })))
 }

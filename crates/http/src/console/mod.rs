@@ -8,7 +8,6 @@
 
 mod activity;
 pub(crate) mod admin;
-pub(crate) mod answer;
 pub(crate) mod brokers;
 pub(crate) mod cluster;
 mod disks;
@@ -23,6 +22,7 @@ pub(crate) mod page;
 pub(crate) mod produce;
 pub(crate) mod query;
 pub(crate) mod records;
+pub(crate) mod response;
 #[cfg(test)]
 pub(crate) mod sample;
 pub(crate) mod schemas;
@@ -44,11 +44,11 @@ use raftsman_net::panics::contain_future;
 use raftsman_replica::ReplicaManager;
 use raftsman_types::{BrokerId, Caller};
 
-use answer::Failure;
 use disks::DiskCache;
 use feed::Feed;
 use guard::Guard;
 use login::Logins;
+use response::Failure;
 use user::Clients;
 
 use crate::passwords::Passwords;
@@ -56,7 +56,7 @@ use crate::passwords::Passwords;
 /// The name under which log filters and JSON logs know the console.
 pub(crate) const LOGGER: &str = "raftsman_server::console";
 /// Short, because a person is waiting in front of the page.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub struct ConsoleOptions {
@@ -65,7 +65,7 @@ pub struct ConsoleOptions {
     pub security: Security,
     pub may_write: bool,
     /// Whether users need a certificate, or the password of a user of this broker's listeners.
-    pub needs_login: bool,
+    pub needs_authentication: bool,
     /// Names under which browsers may open the console, besides those of this machine.
     pub host_names: Vec<String>,
 }
@@ -95,13 +95,13 @@ impl Parts {
         let client_options = ClientOptions {
             security: options.security,
             connect_timeout: CONNECT_TIMEOUT,
-            request_timeout: ANSWER_TIMEOUT,
-            api_timeout: ANSWER_TIMEOUT,
+            request_timeout: RESPONSE_TIMEOUT,
+            api_timeout: RESPONSE_TIMEOUT,
             ..ClientOptions::default()
         };
         let own_name = raftsman_config::host_name();
         Parts {
-            logins: options.needs_login.then(|| Logins::new(broker.config.node_id, Passwords::new(broker))),
+            logins: options.needs_authentication.then(|| Logins::new(broker.config.node_id, Passwords::new(broker))),
             node_id: broker.config.node_id,
             metadata: broker.metadata.clone(),
             authorizer: broker.config.authorizer.clone(),
@@ -167,12 +167,12 @@ pub(crate) async fn unknown_request() -> Failure {
 /// Answers only requests that may be answered, with headers that protect the page.
 pub(crate) async fn protect(State(console): State<Shared>, request: Request, next: Next) -> Response {
     let is_for_data = request.uri().path().starts_with("/api");
-    let refusal = console.guard.refusal(request.headers(), is_for_data, &console.metadata.load());
-    let mut response = match refusal {
-        Some(refusal) if is_for_data => Failure::new(StatusCode::FORBIDDEN, refusal).into_response(),
-        Some(refusal) => (StatusCode::FORBIDDEN, refusal).into_response(),
+    let rejection = console.guard.rejection(request.headers(), is_for_data, &console.metadata.load());
+    let mut response = match rejection {
+        Some(rejection) if is_for_data => Failure::new(StatusCode::FORBIDDEN, rejection).into_response(),
+        Some(rejection) => (StatusCode::FORBIDDEN, rejection).into_response(),
         None => next.run(request).await,
     };
-    response.headers_mut().extend(guard::answer_headers());
+    response.headers_mut().extend(guard::response_headers());
     response
 }

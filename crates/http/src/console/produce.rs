@@ -15,8 +15,8 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::Shared;
-use super::answer::{Answer, Failure, Json};
 use super::records::{self, Place};
+use super::response::{Failure, HandlerResult, Json};
 use super::schemas::{Decoder, Reading, Schemas, WithSchema, header};
 use super::topics;
 use super::user::ConsoleUser;
@@ -110,7 +110,7 @@ async fn encode_edited(
     schemas.encode_like(usable, stored, header(original, part).map(Vec::from), json).await
 }
 
-pub(crate) async fn produce(State(console): State<Shared>, user: ConsoleUser, body: Body) -> Answer {
+pub(crate) async fn produce(State(console): State<Shared>, user: ConsoleUser, body: Body) -> HandlerResult {
     let too_large = |_| Failure::bad_request(format!("the record is incomplete or exceeds {BODY_BYTES} bytes"));
     let body = to_bytes(body, BODY_BYTES).await.map_err(too_large)?;
     if json_memory(&body) > BODY_BYTES {

@@ -7,7 +7,7 @@ use axum::extract::FromRequestParts;
 use axum::http::Uri;
 use axum::http::request::Parts;
 
-use super::answer::Failure;
+use super::response::Failure;
 
 /// Parameters in the order in which they were sent.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -35,8 +35,8 @@ impl Query {
     /// It is no number.
     pub fn number<T: FromStr>(&self, name: &str) -> Result<Option<T>, Failure> {
         let Some(text) = self.get(name) else { return Ok(None) };
-        let refused = || Failure::bad_request(format!("{name} must be an integer, not {text:?}"));
-        text.trim().parse().map(Some).map_err(|_| refused())
+        let rejected = || Failure::bad_request(format!("{name} must be an integer, not {text:?}"));
+        text.trim().parse().map(Some).map_err(|_| rejected())
     }
 }
 

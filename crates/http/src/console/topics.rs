@@ -8,10 +8,10 @@ use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition, is_internal_top
 use serde_json::{Value, json};
 
 use super::Shared;
-use super::answer::{Answer, Failure, Json};
 use super::cluster::PartitionHealth;
 use super::disks::Disks;
 use super::query::Query;
+use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;
 
 /// Topics in one answer. The page asks to type a part of the name if there are more.
@@ -20,7 +20,7 @@ const TOPICS: usize = 2_000;
 const PARTITIONS: usize = 2_000;
 
 /// The topics whose names contain `find`, by name.
-pub(crate) async fn topics(user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn topics(user: ConsoleUser, query: Query) -> HandlerResult {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
     let disks = user.disks().await;
     let image = user.image();
@@ -67,7 +67,7 @@ fn remote_log<'a>(image: &'a MetadataImage, topic: &TopicImage, partition: i32) 
 }
 
 /// One topic with its partitions.
-pub(crate) async fn topic(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn topic(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let image = console.metadata.load();
     let topic = find(&image, query.need("name")?)?;
     let led = topic.partitions.iter().filter(|(_, partition)| partition.leader.is_some());
@@ -118,7 +118,7 @@ pub(super) fn find<'a>(image: &'a MetadataImage, name: &str) -> Result<&'a Topic
 }
 
 /// The settings of a topic.
-pub(crate) async fn settings(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn settings(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let name = query.need("name")?;
     find(&console.metadata.load(), name)?;
     let entries = user.client.describe_topic_configs(&[name]).await?;

@@ -13,12 +13,12 @@ use raftsman_metadata::{MetadataImage, Operation, Resource};
 use raftsman_types::Caller;
 
 use super::Shared;
-use super::answer::Failure;
 use super::disks::Disks;
 use super::login::HasSession;
+use super::response::Failure;
 
 /// The most users whose connections to brokers are kept.
-const CLIENTS_MAX: usize = 16;
+const MAX_CLIENTS: usize = 16;
 
 /// The user on whose behalf a console request runs.
 pub(crate) struct ConsoleUser {
@@ -95,7 +95,7 @@ impl Clients {
             None => Client::unconnected(&self.bootstrap, ClientOptions { client_id, ..self.options.clone() })?,
         };
         recent.push_front(client.clone());
-        recent.truncate(CLIENTS_MAX);
+        recent.truncate(MAX_CLIENTS);
         Ok(client)
     }
 }

@@ -51,9 +51,9 @@ pub(super) fn connections(page: &mut Page, networks: &[Arc<NetworkMetrics>]) {
     };
     add(&CONNECTIONS, ListenerMetrics::open);
     add(&CONNECTIONS_OPENED, |listener| listener.opened.get());
-    add(&CONNECTIONS_REFUSED, |listener| listener.refused.get());
-    add(&LOGINS, |listener| listener.logins.get());
-    add(&FAILED_LOGINS, |listener| listener.failed_logins.get());
+    add(&CONNECTIONS_REJECTED, |listener| listener.rejected.get());
+    add(&AUTHENTICATIONS, |listener| listener.authentications.get());
+    add(&FAILED_AUTHENTICATIONS, |listener| listener.failed_authentications.get());
     add(&REAUTHENTICATIONS, |listener| listener.reauthentications.get());
     add(&FAILED_REAUTHENTICATIONS, |listener| listener.failed_reauthentications.get());
     add(&FAILED_HANDSHAKES, |listener| listener.failed_handshakes.get());

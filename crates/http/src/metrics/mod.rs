@@ -31,7 +31,7 @@ use raftsman_net::{NetworkMetrics, ServerTls};
 
 use self::broker::Groups;
 use self::page::Page;
-use self::table::{BUILD_INFO, CERTIFICATE_EXPIRY, NODE_READY, PANICS, REFUSALS};
+use self::table::{BUILD_INFO, CERTIFICATE_EXPIRY, NODE_READY, PANICS, REJECTIONS};
 use crate::proxy::ProxyMetrics;
 
 /// The content type of [`text`].
@@ -56,7 +56,7 @@ pub struct Measured {
 }
 
 /// All metrics of the node, in Prometheus' text format. `None` after a panic, or if the node stops.
-pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Option<String> {
+pub(crate) async fn text(node: Measured, is_ready: bool, rejections: u64) -> Option<String> {
     let groups = async {
         match &node.broker {
             Some(broker) => tokio::time::timeout(GROUPS_TIMEOUT, groups(broker)).await.ok(),
@@ -78,7 +78,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
         page.value(&NODE_READY, u8::from(is_ready));
         page.sample(&BUILD_INFO, [raftsman_types::version::NUMBER.into(), raftsman_types::version::commit().into()], 1);
         page.value(&PANICS, contained());
-        page.value(&REFUSALS, refusals);
+        page.value(&REJECTIONS, rejections);
         process::write(&mut page, started);
         broker::connections(&mut page, &networks);
         for (listener, tls) in &certificates {

@@ -6,7 +6,7 @@ use crate::proxy::{ProxyMetrics, charged_bytes};
 
 pub(super) fn write(page: &mut Page, metrics: &ProxyMetrics) {
     let figures = metrics.figures();
-    for (metric, counts) in [(&PROXY_REQUESTS, figures.answers), (&PROXY_FAILED, figures.records_failed)] {
+    for (metric, counts) in [(&PROXY_REQUESTS, figures.responses), (&PROXY_FAILED, figures.records_failed)] {
         for (code, count) in counts {
             page.sample(metric, [code.to_string().as_str().into()], count);
         }

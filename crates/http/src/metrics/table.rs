@@ -58,7 +58,7 @@ metrics! {
         PANICS = Counter "raftsman_contained_panics_total" []
             "Panics that failed a request or connection without stopping the node. Should be 0; search the log for \
              `panicked at`.";
-        REFUSALS = Counter "raftsman_authorizer_refusals_total" []
+        REJECTIONS = Counter "raftsman_authorizer_refusals_total" []
             "Authorization denials, including those not enforced because of `authorizer.log.only`. The audit log has \
              details.";
         BROKER_STATE = Gauge "kafka_server_kafkaserver_brokerstate" []
@@ -99,11 +99,11 @@ metrics! {
             "Open connections, including inter-broker connections.";
         CONNECTIONS_OPENED = Counter "kafka_server_socket_server_metrics_connection_creation_total" ["listener"]
             "Accepted connections.";
-        CONNECTIONS_REFUSED = Counter "kafka_server_socket_server_metrics_connection_refusal_total" ["listener"]
+        CONNECTIONS_REJECTED = Counter "kafka_server_socket_server_metrics_connection_refusal_total" ["listener"]
             "Connections rejected because of max.connections.per.ip.";
-        LOGINS = Counter "kafka_server_socket_server_metrics_successful_authentication_total" ["listener"]
+        AUTHENTICATIONS = Counter "kafka_server_socket_server_metrics_successful_authentication_total" ["listener"]
             "Successful SASL authentications, excluding re-authentications.";
-        FAILED_LOGINS = Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]
+        FAILED_AUTHENTICATIONS = Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]
             "Failed SASL authentications.";
         REAUTHENTICATIONS = Counter "kafka_server_socket_server_metrics_successful_reauthentication_total" ["listener"]
             "Successful SASL re-authentications.";

@@ -10,7 +10,7 @@ const BURST: u32 = 5;
 /// After those, it may try one in this time.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Further addresses share one limit.
-const ADDRESSES_MAX: usize = 4096;
+const MAX_ADDRESSES: usize = 4096;
 
 /// For each address, the time at which its failures are forgotten.
 #[derive(Default)]
@@ -26,11 +26,11 @@ impl Attempts {
     /// # Errors
     /// How long the address has to wait.
     pub fn begin(&mut self, address: Option<IpAddr>, now: Instant) -> Result<Attempt, Duration> {
-        if self.0.len() >= ADDRESSES_MAX {
+        if self.0.len() >= MAX_ADDRESSES {
             self.0.retain(|_, forgotten| *forgotten > now);
         }
-        let has_room = self.0.len() < ADDRESSES_MAX;
-        let key = address.map(network).filter(|key| has_room || self.0.contains_key(&Some(*key)));
+        let has_space = self.0.len() < MAX_ADDRESSES;
+        let key = address.map(network).filter(|key| has_space || self.0.contains_key(&Some(*key)));
         let forgotten = self.0.entry(key).or_insert(now);
         let next = now.max(*forgotten) + INTERVAL;
         let wait = next.saturating_duration_since(now + INTERVAL * BURST);
@@ -79,8 +79,8 @@ mod tests {
     #[test]
     fn addresses_beyond_the_limit_share_their_attempts() {
         let (mut attempts, now) = (Attempts::default(), Instant::now());
-        let addresses = (0..ADDRESSES_MAX as u32 + 100).map(|bits| IpAddr::V4(bits.into()));
+        let addresses = (0..MAX_ADDRESSES as u32 + 100).map(|bits| IpAddr::V4(bits.into()));
         let taken = addresses.filter(|address| attempts.begin(Some(*address), now).is_ok()).count();
-        assert_eq!((taken, attempts.0.len()), (ADDRESSES_MAX + BURST as usize, ADDRESSES_MAX + 1));
+        assert_eq!((taken, attempts.0.len()), (MAX_ADDRESSES + BURST as usize, MAX_ADDRESSES + 1));
     }
 }

@@ -18,20 +18,20 @@ use subtle::ConstantTimeEq;
 use super::{Credential, Passwords, Rejection, credential_of};
 
 /// When this many logins are remembered, all are forgotten.
-const KNOWN_MAX: usize = 4096;
+const MAX_KNOWN: usize = 4096;
 /// A longer name and password are checked each time.
-const LOGIN_BYTES_MAX: usize = 1024;
+const MAX_CREDENTIAL_BYTES: usize = 1024;
 
 type Client = (Option<IpAddr>, Arc<str>);
 
 /// Why a request has no user, with the codes of Confluent's APIs.
-pub(crate) struct NoLogin {
+pub(crate) struct Unauthenticated {
     pub status: u16,
     pub error_code: u16,
     pub message: String,
 }
 
-pub(crate) struct BasicLogins {
+pub(crate) struct BasicAuthenticator {
     passwords: Passwords,
     metadata: MetadataCache,
     known: Mutex<Known>,
@@ -49,18 +49,19 @@ fn name_and_password(headers: &HeaderMap) -> Option<(String, String)> {
     text.split_once(':').map(|(name, password)| (name.to_owned(), password.to_owned()))
 }
 
-impl BasicLogins {
-    pub fn new(broker: &BrokerState) -> BasicLogins {
+impl BasicAuthenticator {
+    pub fn new(broker: &BrokerState) -> BasicAuthenticator {
         let (passwords, metadata) = (Passwords::new(broker), broker.metadata.clone());
-        BasicLogins { passwords, metadata, known: Mutex::default(), checking: tokio::sync::Mutex::default() }
+        BasicAuthenticator { passwords, metadata, known: Mutex::default(), checking: tokio::sync::Mutex::default() }
     }
 
     /// The user is that of the connection's certificate, else that of the request's password.
-    pub async fn identify(&self, caller: Caller, headers: &HeaderMap) -> Result<Caller, NoLogin> {
+    pub async fn identify(&self, caller: Caller, headers: &HeaderMap) -> Result<Caller, Unauthenticated> {
         if caller.principal != Principal::anonymous() {
             return Ok(caller);
         }
-        let unknown = |why: &str| NoLogin { status: 401, error_code: 40101, message: format!("Unauthorized: {why}") };
+        let unknown =
+            |why: &str| Unauthenticated { status: 401, error_code: 40101, message: format!("Unauthorized: {why}") };
         if self.passwords.is_empty() {
             let name = caller.listener.as_deref().unwrap_or_default();
             return Err(unknown(&format!(
@@ -75,9 +76,9 @@ impl BasicLogins {
             Ok(()) => Ok(Caller { principal: Principal::User(name.into()), ..caller }),
             Err(wrong @ Rejection::Wrong) => Err(unknown(&wrong.message())),
             Err(starting @ Rejection::Starting) => {
-                Err(NoLogin { status: 503, error_code: 503, message: starting.message() })
+                Err(Unauthenticated { status: 503, error_code: 503, message: starting.message() })
             }
-            Err(too_many) => Err(NoLogin { status: 429, error_code: 429, message: too_many.message() }),
+            Err(too_many) => Err(Unauthenticated { status: 429, error_code: 429, message: too_many.message() }),
         }
     }
 
@@ -85,21 +86,22 @@ impl BasicLogins {
         let client = (caller.address, Arc::from(name));
         self.passwords.wait_for_users().await;
         // Read before the check, so that a password that is changed meanwhile is checked again.
-        let login = Login { password: password.to_owned(), credential: credential_of(&self.metadata.load(), name) };
-        if let Some(outcome) = self.known.lock().recall(&client, &login) {
+        let checked =
+            CheckedPassword { password: password.to_owned(), credential: credential_of(&self.metadata.load(), name) };
+        if let Some(outcome) = self.known.lock().recall(&client, &checked) {
             return outcome;
         }
         let _turn = self.checking.lock().await;
-        if let Some(outcome) = self.known.lock().recall(&client, &login) {
+        if let Some(outcome) = self.known.lock().recall(&client, &checked) {
             return outcome;
         }
         let outcome = self.passwords.check(caller, name, password).await;
-        self.known.lock().remember(client, login, outcome);
+        self.known.lock().remember(client, checked, outcome);
         outcome
     }
 }
 
-struct Login {
+struct CheckedPassword {
     password: String,
     credential: Credential,
 }
@@ -107,14 +109,14 @@ struct Login {
 /// Each client's last right and last wrong password. An application that repeats an outdated one
 /// does not use up the attempts of its address.
 #[derive(Default)]
-struct Known(HashMap<Client, [Option<Login>; 2]>);
+struct Known(HashMap<Client, [Option<CheckedPassword>; 2]>);
 
 impl Known {
-    fn recall(&mut self, client: &Client, login: &Login) -> Option<Result<(), Rejection>> {
+    fn recall(&mut self, client: &Client, checked: &CheckedPassword) -> Option<Result<(), Rejection>> {
         let [right, wrong] = self.0.get_mut(client)?;
-        let is_same = |known: &Login| {
-            bool::from(known.password.as_bytes().ct_eq(login.password.as_bytes()))
-                && known.credential == login.credential
+        let is_same = |known: &CheckedPassword| {
+            bool::from(known.password.as_bytes().ct_eq(checked.password.as_bytes()))
+                && known.credential == checked.credential
         };
         if wrong.as_ref().is_some_and(is_same) {
             return Some(Err(Rejection::Wrong));
@@ -124,16 +126,16 @@ impl Known {
         right.as_ref().map(|_| Ok(()))
     }
 
-    fn remember(&mut self, client: Client, login: Login, outcome: Result<(), Rejection>) {
+    fn remember(&mut self, client: Client, checked: CheckedPassword, outcome: Result<(), Rejection>) {
         if matches!(outcome, Err(Rejection::TooMany { .. } | Rejection::Starting))
-            || client.1.len() + login.password.len() > LOGIN_BYTES_MAX
+            || client.1.len() + checked.password.len() > MAX_CREDENTIAL_BYTES
         {
             return;
         }
-        if self.0.len() >= KNOWN_MAX {
+        if self.0.len() >= MAX_KNOWN {
             self.0.clear();
         }
-        self.0.entry(client).or_default()[usize::from(outcome.is_err())] = Some(login);
+        self.0.entry(client).or_default()[usize::from(outcome.is_err())] = Some(checked);
     }
 }
 
@@ -144,10 +146,11 @@ mod tests {
     #[test]
     fn only_a_new_guess_makes_the_right_password_forgotten() {
         let (mut known, client) = (Known::default(), (None, Arc::from("alice")));
-        let login = |password: &str| Login { password: password.to_owned(), credential: Credential::default() };
-        known.remember(client.clone(), login("old"), Err(Rejection::Wrong));
-        known.remember(client.clone(), login("right"), Ok(()));
-        let outcomes = ["old", "right", "guess", "right"].map(|password| known.recall(&client, &login(password)));
+        let checked =
+            |password: &str| CheckedPassword { password: password.to_owned(), credential: Credential::default() };
+        known.remember(client.clone(), checked("old"), Err(Rejection::Wrong));
+        known.remember(client.clone(), checked("right"), Ok(()));
+        let outcomes = ["old", "right", "guess", "right"].map(|password| known.recall(&client, &checked(password)));
         assert_eq!(outcomes, [Some(Err(Rejection::Wrong)), Some(Ok(())), None, None]);
     }
 

@@ -9,7 +9,11 @@ use super::call::header;
 use crate::console::guard::{host_name, is_local};
 
 /// Why a request is refused, or `None` if it may be answered.
-pub(super) fn refusal(head: &Parts, needs_login: bool, advertised_url: Option<&str>) -> Option<&'static str> {
+pub(super) fn rejection(
+    head: &Parts,
+    needs_authentication: bool,
+    advertised_url: Option<&str>,
+) -> Option<&'static str> {
     let has = |name: &str| head.headers.contains_key(name);
     if has("origin") || header(head, "sec-fetch-site").is_some_and(|site| site != "none") {
         return Some("browser requests (with Origin or Sec-Fetch-Site) are rejected to prevent CSRF");
@@ -27,7 +31,7 @@ pub(super) fn refusal(head: &Parts, needs_login: bool, advertised_url: Option<&s
     // A page that has pointed its own name here (DNS rebinding) can change headers, but not remove this one.
     let name = host_name(header(head, "host").unwrap_or_default());
     let is_ours = is_local(&name) || advertised_url.and_then(|url| url.split('/').nth(2)).map(host_name) == Some(name);
-    (has("accept-language") && !needs_login && !is_ours).then_some(
+    (has("accept-language") && !needs_authentication && !is_ours).then_some(
         "a web page may have sent this request: leave out Accept-Language, or use the proxy's address or the name in \
          http.proxy.advertised.url",
     )
@@ -40,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_get_of_a_page_is_refused_and_those_of_programs_and_people_are_not() {
+    fn a_get_of_a_page_is_rejected_and_those_of_programs_and_people_are_not() {
         let (browser, language) = (("user-agent", "Mozilla/5.0 (KHTML, like Gecko)"), ("accept-language", ""));
         let typed = [browser, language, ("sec-fetch-site", "none"), ("sec-fetch-mode", "navigate")];
         let records = "/consumers/g/instances/i/records";
@@ -58,9 +62,9 @@ mod tests {
             let request =
                 headers.iter().fold(Request::get(path), |request, (name, value)| request.header(*name, *value));
             let (head, ()) = request.header("host", host).body(()).unwrap().into_parts();
-            let refused =
-                [false, true].map(|login| refusal(&head, login, Some("http://kafka1.example/rest")).is_some());
-            assert_eq!(refused, expected, "{head:?}");
+            let rejected =
+                [false, true].map(|auth| rejection(&head, auth, Some("http://kafka1.example/rest")).is_some());
+            assert_eq!(rejected, expected, "{head:?}");
         }
     }
 }

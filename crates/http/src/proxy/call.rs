@@ -15,8 +15,8 @@ use raftsman_net::listener::IsEncrypted;
 use raftsman_types::Caller;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::answer::Failure;
 use super::media::{MediaType, format_of_body};
+use super::response::Failure;
 use super::users::{Charge, User};
 use super::{Proxy, browsers};
 
@@ -24,7 +24,7 @@ use super::{Proxy, browsers};
 const SMALL_BODY_BYTES: usize = 256 << 10;
 pub(super) const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long brokers are tried. It covers an election after a node that went silent.
-pub(super) const PATIENCE: Duration = Duration::from_secs(30);
+pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long it may take until this broker knows a topic that was just created.
 const METADATA_LAG: Duration = Duration::from_secs(1);
 
@@ -40,23 +40,26 @@ pub(super) fn header<'a>(head: &'a Parts, name: &str) -> Option<&'a str> {
     head.headers.get(name)?.to_str().ok().map(str::trim).filter(|text| !text.is_empty())
 }
 
-pub(crate) fn media_type_of_answer(head: &Parts) -> HeaderValue {
-    MediaType::of_answer(header(head, "accept"), head.uri.path())
+pub(crate) fn media_type_of_response(head: &Parts) -> HeaderValue {
+    MediaType::of_response(header(head, "accept"), head.uri.path())
 }
 
 impl Call {
     /// Refuses web pages, and callers without a login where one is needed.
     pub async fn admit(proxy: Arc<Proxy>, caller: Caller, head: Parts) -> Result<Call, Failure> {
-        if let Some(why) = browsers::refusal(&head, proxy.logins.is_some(), proxy.options.advertised_url.as_deref()) {
+        if let Some(why) =
+            browsers::rejection(&head, proxy.authenticator.is_some(), proxy.options.advertised_url.as_deref())
+        {
             return Err(Failure::new(403, why));
         }
         if !proxy.broker_status.is_admitted() {
             return Err(Failure::new(503, "this broker has not joined its cluster yet: try again"));
         }
-        let caller = match &proxy.logins {
-            Some(logins) => {
-                logins.identify(caller, &head.headers).await.map_err(|it| Failure::new(it.error_code, it.message))?
-            }
+        let caller = match &proxy.authenticator {
+            Some(authenticator) => authenticator
+                .identify(caller, &head.headers)
+                .await
+                .map_err(|it| Failure::new(it.error_code, it.message))?,
             None => caller,
         };
         if MediaType::accepted(header(&head, "accept")).next().is_none() {
@@ -125,8 +128,8 @@ impl Call {
         let options = ClientOptions {
             client_id: self.client_id(),
             security: self.proxy.config.inter_broker_security.clone(),
-            request_timeout: PATIENCE / 3,
-            api_timeout: PATIENCE,
+            request_timeout: WAIT_TIMEOUT / 3,
+            api_timeout: WAIT_TIMEOUT,
             ..options
         };
         Ok(Client::unconnected(&self.proxy.bootstrap, options)?)

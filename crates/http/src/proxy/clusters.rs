@@ -10,11 +10,11 @@ use raftsman_metadata::{Operation, TopicImage};
 use raftsman_types::is_internal_topic;
 use serde_json::{Value, json};
 
-use super::answer::{Answer, Failure, no_content, ok};
 use super::call::Call;
 use super::fields::Field;
+use super::response::{Failure, HandlerResult, no_content, ok};
 
-const CONFIGS_MAX: usize = 1_000;
+const MAX_CONFIGS: usize = 1_000;
 
 /// The cluster's id. A path that names another one is refused.
 pub(super) fn cluster_id(call: &Call) -> Result<Arc<str>, Failure> {
@@ -25,28 +25,28 @@ pub(super) fn cluster_id(call: &Call) -> Result<Arc<str>, Failure> {
     Ok(id)
 }
 
-pub(crate) async fn clusters(call: Call, _: Body) -> Answer {
+pub(crate) async fn clusters(call: Call, _: Body) -> HandlerResult {
     list("KafkaClusterList", &format!("{}/v3/clusters", call.base_url()), &[describe_cluster(&call)?])
 }
 
-pub(crate) async fn cluster(call: Call, _: Body) -> Answer {
+pub(crate) async fn cluster(call: Call, _: Body) -> HandlerResult {
     ok(&describe_cluster(&call)?)
 }
 
-pub(crate) async fn topics(call: Call, _: Body) -> Answer {
+pub(crate) async fn topics(call: Call, _: Body) -> HandlerResult {
     let id = cluster_id(&call)?;
     let topics = call.topics(Operation::Describe).into_iter().filter(|topic| !is_internal_topic(&topic.name));
     let topics: Vec<_> = topics.map(|topic| describe_topic(&call, &id, &topic.name, size(&topic))).collect();
     list("KafkaTopicList", &format!("{}/v3/clusters/{id}/topics", call.base_url()), &topics)
 }
 
-pub(crate) async fn topic(call: Call, _: Body) -> Answer {
+pub(crate) async fn topic(call: Call, _: Body) -> HandlerResult {
     let (id, topic) = (cluster_id(&call)?, call.topic(call.parameter("topic"))?);
     ok(&describe_topic(&call, &id, &topic.name, size(&topic)))
 }
 
 /// The controller checks the caller's rights.
-pub(crate) async fn create_topic(call: Call, body: Body) -> Answer {
+pub(crate) async fn create_topic(call: Call, body: Body) -> HandlerResult {
     let id = cluster_id(&call)?;
     let (body, _charge) = call.read_small(body).await?;
     let names = ["topic_name", "partitions_count", "replication_factor", "configs", "validate_only"];
@@ -57,7 +57,7 @@ pub(crate) async fn create_topic(call: Call, body: Body) -> Answer {
         replication_factor: replicas.number()?,
         ..NewTopic::default()
     };
-    for config in configs.items("a config", CONFIGS_MAX)? {
+    for config in configs.items("a config", MAX_CONFIGS)? {
         let [name, value] = config.fields(["name", "value"])?;
         let name = name.required(Field::text)?;
         topic.configs.extend(value.unquoted().map(|value| (name, value)));
@@ -70,14 +70,14 @@ pub(crate) async fn create_topic(call: Call, body: Body) -> Answer {
     Ok((if validate_only { StatusCode::OK } else { StatusCode::CREATED }, ok(&described)?).into_response())
 }
 
-pub(crate) async fn delete_topic(call: Call, _: Body) -> Answer {
+pub(crate) async fn delete_topic(call: Call, _: Body) -> HandlerResult {
     cluster_id(&call)?;
     let topic = call.recent_topic(call.parameter("topic")).await?;
     call.user()?.client.delete_topic(&topic.name).await?;
     no_content()
 }
 
-fn list(kind: &str, url: &str, data: &[Value]) -> Answer {
+fn list(kind: &str, url: &str, data: &[Value]) -> HandlerResult {
     ok(&json!({ "kind": kind, "metadata": { "self": url, "next": null }, "data": data }))
 }
 

@@ -5,8 +5,8 @@ use std::str::FromStr;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
 
-use super::answer::Failure;
 use super::json::RawJson;
+use super::response::Failure;
 
 /// A part of a body, with its name for messages.
 #[derive(Debug, Clone, Copy)]

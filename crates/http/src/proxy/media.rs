@@ -3,7 +3,7 @@
 use axum::http::HeaderValue;
 use raftsman_schemas::Format;
 
-use super::answer::Failure;
+use super::response::Failure;
 
 /// How a key or value stands in JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,7 +62,7 @@ impl MediaType {
     }
 
     /// The type of an answer without records.
-    pub fn of_answer(accept: Option<&str>, path: &str) -> HeaderValue {
+    pub fn of_response(accept: Option<&str>, path: &str) -> HeaderValue {
         let is_plain = path.starts_with("/v3/") || MediaType::accepted(accept).next() == Some(MediaType::Json);
         HeaderValue::from_static(if is_plain { "application/json" } else { "application/vnd.kafka.v2+json" })
     }

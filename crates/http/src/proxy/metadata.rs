@@ -6,25 +6,25 @@ use raftsman_metadata::{BrokerState, Operation, PartitionImage, Resource, TopicI
 use raftsman_types::{TopicPartition, is_internal_topic};
 use serde_json::{Map, Value, json};
 
-use super::answer::{Answer, Failure, ok};
 use super::call::Call;
+use super::response::{Failure, HandlerResult, ok};
 
-pub(crate) async fn root(_: Call, _: Body) -> Answer {
+pub(crate) async fn root(_: Call, _: Body) -> HandlerResult {
     ok(&json!({}))
 }
 
-pub(crate) async fn brokers(call: Call, _: Body) -> Answer {
+pub(crate) async fn brokers(call: Call, _: Body) -> HandlerResult {
     let image = call.proxy.metadata.load();
     let live = image.brokers.values().filter(|broker| broker.state != BrokerState::Fenced);
     ok(&json!({ "brokers": live.map(|broker| broker.id.0).collect::<Value>() }))
 }
 
-pub(crate) async fn topics(call: Call, _: Body) -> Answer {
+pub(crate) async fn topics(call: Call, _: Body) -> HandlerResult {
     let topics = call.topics(Operation::Describe);
     ok(&topics.iter().map(|topic| &*topic.name).filter(|name| !is_internal_topic(name)).collect())
 }
 
-pub(crate) async fn topic(call: Call, _: Body) -> Answer {
+pub(crate) async fn topic(call: Call, _: Body) -> HandlerResult {
     let name = call.parameter("topic");
     call.authorize(Operation::DescribeConfigs, Resource::Topic(name))?;
     // Clients know this code for this route only.
@@ -35,25 +35,25 @@ pub(crate) async fn topic(call: Call, _: Body) -> Answer {
     ok(&json!({ "name": name, "configs": configs, "partitions": describe_all(&topic) }))
 }
 
-pub(crate) async fn partitions(call: Call, _: Body) -> Answer {
+pub(crate) async fn partitions(call: Call, _: Body) -> HandlerResult {
     ok(&describe_all(&*call.topic(call.parameter("topic"))?))
 }
 
-pub(crate) async fn partition(call: Call, _: Body) -> Answer {
+pub(crate) async fn partition(call: Call, _: Body) -> HandlerResult {
     let (topic, index) = (call.topic(call.parameter("topic"))?, call.partition()?.unwrap_or_default());
     ok(&describe(index, partition_of(&topic, index)?))
 }
 
-pub(crate) async fn offsets(call: Call, _: Body) -> Answer {
+pub(crate) async fn offsets(call: Call, _: Body) -> HandlerResult {
     let (topic, partition) = (call.topic(call.parameter("topic"))?, call.partition()?.unwrap_or_default());
     partition_of(&topic, partition)?;
     let (user, at) = (call.user()?, TopicPartition { topic: topic.name.clone(), partition });
-    let mut answer = json!({});
+    let mut response = json!({});
     for (name, end) in [("beginning_offset", OffsetAt::Earliest), ("end_offset", OffsetAt::Latest)] {
         let listed = user.client.list_offsets([at.clone()], end).await.remove(&at).transpose()?;
-        answer[name] = listed.flatten().map(|listed| listed.offset).into();
+        response[name] = listed.flatten().map(|listed| listed.offset).into();
     }
-    ok(&answer)
+    ok(&response)
 }
 
 pub(super) fn partition_of(topic: &TopicImage, index: i32) -> Result<&PartitionImage, Failure> {

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Figures {
     /// By status.
-    pub answers: BTreeMap<u16, u64>,
+    pub responses: BTreeMap<u16, u64>,
     pub records_written: u64,
     /// By `error_code`.
     pub records_failed: BTreeMap<u16, u64>,

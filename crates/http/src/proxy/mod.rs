@@ -7,7 +7,6 @@
 //! Reading order: `call` (a request and its user), `users`, `json` and `fields` (bodies), then
 //! `produce`, `consume`, `metadata` or `clusters`.
 
-pub(crate) mod answer;
 mod browsers;
 pub(crate) mod call;
 pub(crate) mod clusters;
@@ -18,6 +17,7 @@ mod media;
 pub(crate) mod metadata;
 mod metrics;
 pub(crate) mod produce;
+pub(crate) mod response;
 mod users;
 
 use std::sync::Arc;
@@ -33,7 +33,7 @@ use self::consume::Instances;
 pub use self::metrics::ProxyMetrics;
 use self::users::Users;
 pub(crate) use self::users::charged_bytes;
-use crate::passwords::BasicLogins;
+use crate::passwords::BasicAuthenticator;
 
 /// The state of all handlers.
 pub(crate) struct Proxy {
@@ -45,14 +45,14 @@ pub(crate) struct Proxy {
     broker_status: Arc<BrokerStatus>,
     schemas: SchemaService,
     /// `None` if clients need no login.
-    logins: Option<BasicLogins>,
+    authenticator: Option<BasicAuthenticator>,
     users: Users,
     instances: Instances,
     pub metrics: ProxyMetrics,
 }
 
 impl Proxy {
-    pub fn new(broker: &BrokerState, bootstrap: String, needs_login: bool, options: ProxyOptions) -> Proxy {
+    pub fn new(broker: &BrokerState, bootstrap: String, needs_authentication: bool, options: ProxyOptions) -> Proxy {
         Proxy {
             options,
             bootstrap,
@@ -60,7 +60,7 @@ impl Proxy {
             metadata: broker.metadata.clone(),
             broker_status: broker.broker_status.clone(),
             schemas: broker.schemas.clone(),
-            logins: needs_login.then(|| BasicLogins::new(broker)),
+            authenticator: needs_authentication.then(|| BasicAuthenticator::new(broker)),
             users: Users::default(),
             instances: Instances::default(),
             metrics: ProxyMetrics::default(),

@@ -10,16 +10,16 @@ use raftsman_client::{Client, Producer, ProducerOptions};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout};
 
-use super::answer::Failure;
+use super::response::Failure;
 use crate::memory::PROXY_REQUESTS;
 
-const USERS_MAX: usize = 256;
+const MAX_USERS: usize = 256;
 /// A producer keeps a task for each partition that it has ever written to, so it is replaced.
 const USER_LIFETIME: Duration = Duration::from_secs(600);
 const USER_BYTES: usize = 48 << 20;
 /// How long a request waits for memory. It is short, because requests that each hold a part may be
 /// waiting for each other.
-const ROOM_TIMEOUT: Duration = Duration::from_secs(1);
+const SPACE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) fn charged_bytes() -> usize {
     PROXY_REQUESTS.used()
@@ -29,7 +29,7 @@ pub(super) struct User {
     pub client: Client,
     pub producer: Producer,
     /// Its share of [`PROXY_REQUESTS`], so that a throttled user does not hold up the others.
-    room: Arc<Semaphore>,
+    space: Arc<Semaphore>,
     created: Instant,
 }
 
@@ -43,14 +43,14 @@ impl Users {
         if let Some(user) = users.get(&id) {
             return Ok(user.clone());
         }
-        if users.len() >= USERS_MAX {
+        if users.len() >= MAX_USERS {
             let oldest = users.values().map(|user| user.created).min();
             users.retain(|_, user| Some(user.created) != oldest);
         }
         let client = client()?;
         let request_timeout = client.options().request_timeout;
         let producer = Producer::new(client.clone(), ProducerOptions { request_timeout, ..ProducerOptions::default() });
-        let user = User { client, producer, room: Arc::new(Semaphore::new(USER_BYTES)), created: Instant::now() };
+        let user = User { client, producer, space: Arc::new(Semaphore::new(USER_BYTES)), created: Instant::now() };
         Ok(users.entry(id).or_insert(Arc::new(user)).clone())
     }
 
@@ -69,10 +69,10 @@ impl Charge {
     }
 
     pub async fn add(&mut self, user: &User, bytes: usize) -> Result<(), Failure> {
-        self.add_within(ROOM_TIMEOUT, user, bytes).await
+        self.add_within(SPACE_TIMEOUT, user, bytes).await
     }
 
-    pub async fn add_within(&mut self, patience: Duration, user: &User, bytes: usize) -> Result<(), Failure> {
+    pub async fn add_within(&mut self, max_wait: Duration, user: &User, bytes: usize) -> Result<(), Failure> {
         if self.bytes() + bytes > USER_BYTES {
             return Err(Failure::new(
                 413,
@@ -80,11 +80,11 @@ impl Charge {
             ));
         }
         let acquire = async {
-            let own = user.room.clone().acquire_many_owned(bytes as u32).await.ok()?;
+            let own = user.space.clone().acquire_many_owned(bytes as u32).await.ok()?;
             Some((own, PROXY_REQUESTS.permits.acquire_many(bytes as u32).await.ok()?))
         };
         let full = || Failure::new(429, "too many records are waiting for their brokers: try again, and send less");
-        let more = timeout(patience, acquire).await.ok().flatten().ok_or_else(full)?;
+        let more = timeout(max_wait, acquire).await.ok().flatten().ok_or_else(full)?;
         match &mut self.0 {
             Some((own, all)) => {
                 own.merge(more.0);
@@ -96,7 +96,7 @@ impl Charge {
     }
 
     /// Keeps as much of the charge as an answer takes, until that is sent.
-    pub fn into_answer(mut self, mut text: String) -> Bytes {
+    pub fn into_response(mut self, mut text: String) -> Bytes {
         text.shrink_to_fit();
         self.shrink_to(text.len());
         Bytes::from_owner(ChargedText { text, _charge: self })
@@ -133,12 +133,12 @@ mod tests {
         let users = Users::default();
         let unused = || Ok(Client::unconnected("127.0.0.1:0", ClientOptions::default())?);
         let user = |name: &str| users.get(name.to_owned(), unused).unwrap();
-        let has_room = |name| Charge::default().add(&user(name), 100).now_or_never().is_some();
+        let has_space = |name| Charge::default().add(&user(name), 100).now_or_never().is_some();
         let mut held = Charge::default();
         held.add(&user("alice"), USER_BYTES).await.unwrap();
         assert_eq!(held.add(&user("alice"), 1).await.unwrap_err().code, 413);
-        assert_eq!((has_room("alice"), has_room("bob")), (false, true));
+        assert_eq!((has_space("alice"), has_space("bob")), (false, true));
         held.shrink_to(1);
-        assert!(has_room("alice"));
+        assert!(has_space("alice"));
     }
 }

@@ -20,38 +20,38 @@ use tokio::sync::SemaphorePermit;
 use tokio::time::timeout;
 
 use crate::console::guard::{host_name, is_local};
-use crate::passwords::BasicLogins;
+use crate::passwords::BasicAuthenticator;
 use crate::unread;
 use crate::uploads::{UploadError, Uploads};
 
 /// Limits the memory of large request bodies.
-const LARGE_BODIES_MAX: usize = 8;
+const MAX_LARGE_BODIES: usize = 8;
 /// The longest body that is read only so that its client gets the refusal.
-const DISCARDED_BYTES_MAX: u64 = 8 * MAX_BODY_BYTES as u64;
+const MAX_DISCARDED_BYTES: u64 = 8 * MAX_BODY_BYTES as u64;
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The state of the handler.
 pub(crate) struct RegistryEndpoint {
     service: SchemaService,
     /// `None` if clients need no login.
-    logins: Option<BasicLogins>,
+    authenticator: Option<BasicAuthenticator>,
     uploads: Uploads,
 }
 
 impl RegistryEndpoint {
-    pub fn new(broker: &BrokerState, needs_login: bool) -> RegistryEndpoint {
+    pub fn new(broker: &BrokerState, needs_authentication: bool) -> RegistryEndpoint {
         broker.schemas.follow();
         RegistryEndpoint {
             service: broker.schemas.clone(),
-            logins: needs_login.then(|| BasicLogins::new(broker)),
-            uploads: Uploads::new(LARGE_BODIES_MAX),
+            authenticator: needs_authentication.then(|| BasicAuthenticator::new(broker)),
+            uploads: Uploads::new(MAX_LARGE_BODIES),
         }
     }
 
-    async fn answer(&self, caller: Caller, request: Request) -> Result<Response, Response> {
+    async fn respond(&self, caller: Caller, request: Request) -> Result<Response, Response> {
         let (head, body) = request.into_parts();
-        check_origin(&head.headers, self.logins.is_some())?;
-        let caller = self.log_in(caller, &head.headers).await?;
+        check_origin(&head.headers, self.authenticator.is_some())?;
+        let caller = self.authenticate(caller, &head.headers).await?;
         let (body, _slot) = timeout(BODY_TIMEOUT, self.read(&head.headers, body)).await.map_err(|_| late())??;
         if !body.is_empty() {
             check_media_type(&head.headers)?;
@@ -66,28 +66,28 @@ impl RegistryEndpoint {
         Ok(self.service.serve(&caller, request).await)
     }
 
-    async fn log_in(&self, caller: Caller, headers: &HeaderMap) -> Result<Caller, Response> {
-        let Some(logins) = &self.logins else { return Ok(caller) };
-        logins
+    async fn authenticate(&self, caller: Caller, headers: &HeaderMap) -> Result<Caller, Response> {
+        let Some(authenticator) = &self.authenticator else { return Ok(caller) };
+        authenticator
             .identify(caller, headers)
             .await
             .map_err(|it| Response::error(it.status, it.error_code.into(), &it.message))
     }
 
     async fn read(&self, headers: &HeaderMap, body: Body) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Response> {
-        let refusal =
+        let rejection =
             || Response::error(413, 413, &format!("The body is truncated, or exceeds {MAX_BODY_BYTES} bytes"));
         let announced = body.size_hint().lower();
         if announced > MAX_BODY_BYTES as u64 {
             // Other clients read no answer before they have sent their body.
-            if !headers.contains_key(header::EXPECT) && announced <= DISCARDED_BYTES_MAX {
+            if !headers.contains_key(header::EXPECT) && announced <= MAX_DISCARDED_BYTES {
                 let mut chunks = body.into_data_stream();
                 while let Some(Ok(_)) = chunks.next().await {}
             }
-            return Err(refusal());
+            return Err(rejection());
         }
         self.uploads.read(body, MAX_BODY_BYTES).await.map_err(|error| match error {
-            UploadError::Invalid => refusal(),
+            UploadError::Invalid => rejection(),
             UploadError::Stalled => late(),
         })
     }
@@ -103,10 +103,10 @@ pub(crate) async fn serve(
     request: Request,
 ) -> axum::response::Response {
     let media_type = accepted_media_type(request.headers());
-    let Response { status, body } = endpoint.answer(caller, request).await.unwrap_or_else(|refusal| refusal);
-    let no_room = || (503, Response::error(503, 503, unread::NO_ROOM).body.into());
-    let (status, body) = unread::admit(body.into()).map_or_else(no_room, |body| (status, body));
-    endpoint.service.count_answer(status);
+    let Response { status, body } = endpoint.respond(caller, request).await.unwrap_or_else(|rejection| rejection);
+    let no_space = || (503, Response::error(503, 503, unread::NO_SPACE).body.into());
+    let (status, body) = unread::admit(body.into()).map_or_else(no_space, |body| (status, body));
+    endpoint.service.count_response(status);
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     // A schema's own text must not be run as a page.
     let headers = [(header::CONTENT_TYPE, media_type), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
@@ -124,11 +124,11 @@ fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
 
 /// A page of another site must not change schemas through the browser of somebody who reaches the
 /// registry. Only browsers send `Origin`.
-fn check_origin(headers: &HeaderMap, has_login: bool) -> Result<(), Response> {
+fn check_origin(headers: &HeaderMap, has_credentials: bool) -> Result<(), Response> {
     let Some(origin) = text(headers, "origin") else { return Ok(()) };
     let is_own = match text(headers, "host").filter(|host| origin.split_once("://").is_some_and(|it| it.1 == *host)) {
         // Another site can make its own name lead here.
-        Some(host) => has_login || is_local(&host_name(host)),
+        Some(host) => has_credentials || is_local(&host_name(host)),
         // A proxy has changed the host.
         None => text(headers, "sec-fetch-site") == Some("same-origin"),
     };
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_has_the_media_type_that_the_caller_accepts() {
+    fn a_response_has_the_media_type_that_the_caller_accepts() {
         for (accept, expected) in [
             ("*/*", CONTENT_TYPE),
             ("text/plain, Application/JSON; q=0.5", "application/json"),

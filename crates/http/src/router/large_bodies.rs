@@ -10,8 +10,8 @@ use axum::response::Response;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use crate::console::answer::Failure;
 use crate::console::produce::BODY_BYTES;
+use crate::console::response::Failure;
 use crate::uploads::{UploadError, Uploads};
 
 const SMALL_BYTES: usize = 32 << 10;

@@ -19,9 +19,9 @@ use raftsman_metadata::Operation::{self, Alter, AlterConfigs, Delete, Describe, 
 use raftsman_metadata::Resource;
 use raftsman_types::{Caller, Principal};
 
-use crate::console::answer::Failure;
 use crate::console::login::{self, HasSession};
 use crate::console::query::Query;
+use crate::console::response::Failure;
 use crate::console::{
     Shared, admin, brokers, cluster, groups, integrity, links, page, produce, protect, records, schemas, topics,
     unknown_request,

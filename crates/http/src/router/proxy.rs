@@ -15,8 +15,8 @@ use raftsman_metadata::Operation::{self, Delete, Describe, Read, Write};
 use raftsman_metadata::Resource;
 use raftsman_types::Caller;
 
-use crate::proxy::answer::{Answer, Failure};
-use crate::proxy::call::{Call, media_type_of_answer, unescape};
+use crate::proxy::call::{Call, media_type_of_response, unescape};
+use crate::proxy::response::{Failure, HandlerResult};
 use crate::proxy::{Proxy, clusters, consume, metadata, produce};
 
 /// What is checked before a handler runs. Brokers check the handler's requests again.
@@ -34,12 +34,12 @@ struct Route {
     method: &'static str,
     path: &'static str,
     needs: Needs,
-    handler: Box<dyn Fn(Call, Body) -> BoxFuture<'static, Answer> + Send + Sync>,
+    handler: Box<dyn Fn(Call, Body) -> BoxFuture<'static, HandlerResult> + Send + Sync>,
 }
 
 fn route<F>(method: &'static str, path: &'static str, needs: Needs, handler: fn(Call, Body) -> F) -> Route
 where
-    F: Future<Output = Answer> + Send + 'static,
+    F: Future<Output = HandlerResult> + Send + 'static,
 {
     Route { method, path, needs, handler: Box::new(move |call, body| Box::pin(handler(call, body))) }
 }
@@ -92,9 +92,9 @@ pub(super) async fn serve(
     request: Request,
 ) -> Response {
     let (head, body) = request.into_parts();
-    let (media_type, metrics) = (media_type_of_answer(&head), proxy.metrics.clone());
+    let (media_type, metrics) = (media_type_of_response(&head), proxy.metrics.clone());
     let mut response = async { dispatch(Call::admit(proxy, caller, head).await?, body).await }.await.into_response();
-    metrics.update(|figures| *figures.answers.entry(response.status().as_u16()).or_default() += 1);
+    metrics.update(|figures| *figures.responses.entry(response.status().as_u16()).or_default() += 1);
     let headers = response.headers_mut();
     headers.entry(CONTENT_TYPE).or_insert(media_type);
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
@@ -102,7 +102,7 @@ pub(super) async fn serve(
     response
 }
 
-async fn dispatch(mut call: Call, body: Body) -> Answer {
+async fn dispatch(mut call: Call, body: Body) -> HandlerResult {
     let (route, parameters) = find(call.head.method.as_str(), call.head.uri.path())?;
     call.parameters = parameters;
     match route.needs {

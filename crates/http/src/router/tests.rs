@@ -108,7 +108,7 @@ fn the_walk_covers_every_route() {
 }
 
 #[tokio::test]
-async fn a_user_without_rights_learns_no_name_and_not_whether_one_exists() {
+async fn a_user_without_permissions_learns_no_name_and_not_whether_one_exists() {
     let (router, _, _broker) = closed([]);
     let cookie = session(&router).await;
     for &(uri, body, status) in WALK {
@@ -118,16 +118,16 @@ async fn a_user_without_rights_learns_no_name_and_not_whether_one_exists() {
             (ANONYMOUS, cookie.as_str(), status),
             ("CN=bob", "", status),
         ] {
-            let mut answers = Vec::new();
+            let mut responses = Vec::new();
             for name in ["orders", "missing"] {
                 let (uri, body) = (format!("/api{uri}").replace("NAME", name), body.replace("NAME", name));
                 let (code, text) = read(send(&router, user, &uri, &body, Some((COOKIE, cookie))).await).await;
                 assert!(code == status && !text.contains("payroll"), "{user}, {uri}: {code} {text}");
-                let mut answer: Value = serde_json::from_str(&text.replace(name, "NAME")).unwrap();
-                answer["now"] = Value::Null;
-                answers.push(answer);
+                let mut response: Value = serde_json::from_str(&text.replace(name, "NAME")).unwrap();
+                response["now"] = Value::Null;
+                responses.push(response);
             }
-            assert!(status == 502 || answers[0] == answers[1], "{user}, {uri}: {answers:?}");
+            assert!(status == 502 || responses[0] == responses[1], "{user}, {uri}: {responses:?}");
         }
     }
 }
@@ -138,26 +138,26 @@ fn changes() -> impl Iterator<Item = (String, String)> {
     posts.map(|(uri, body, _)| (format!("/api{uri}").replace("NAME", "orders"), body.replace("NAME", "orders")))
 }
 
-fn rights_of_alice(operation: Operation) -> [Acl; 3] {
+fn permissions_of_alice(operation: Operation) -> [Acl; 3] {
     [Resource::Cluster, Resource::Topic("*"), Resource::Group("*")].map(|on| Acl::allow("alice", operation, on))
 }
 
 #[tokio::test]
 async fn no_change_passes_a_read_only_console_another_site_or_the_right_to_look() {
-    let (writable, parts, (broker, _log_dir)) = closed(rights_of_alice(Operation::All));
-    let (looking, _, _broker) = closed([Describe, DescribeConfigs].into_iter().flat_map(rights_of_alice));
+    let (writable, parts, (broker, _log_dir)) = closed(permissions_of_alice(Operation::All));
+    let (looking, _, _broker) = closed([Describe, DescribeConfigs].into_iter().flat_map(permissions_of_alice));
     let (image, log_dir) = ((*parts.metadata.load()).clone(), tempfile::tempdir().unwrap());
     let read_only = console(sample::closed_console(image, broker.local_addr().unwrap(), log_dir.path(), false));
     for (uri, body) in changes() {
         let uri = uri.replace("hidden-", "");
         assert_ne!(send(&writable, "alice", &uri, &body, None).await.status(), 403, "{uri}");
-        let mut refusals =
+        let mut rejections =
             vec![(&read_only, None, "is read-only"), (&writable, Some((ORIGIN, "http://other.example")), "cross-site")];
         // The registry authorizes changes to subjects, and this test's registry has no ACLs.
         if !uri.contains("subject=") {
-            refusals.push((&looking, None, "needs the permission"));
+            rejections.push((&looking, None, "needs the permission"));
         }
-        for (router, header, reason) in refusals {
+        for (router, header, reason) in rejections {
             let (status, text) = read(send(router, "alice", &uri, &body, header).await).await;
             assert!(status == 403 && text.contains(reason), "{uri}: {status} {text}");
         }

@@ -18,7 +18,7 @@ use crate::error::{CopyError, SourceError};
 const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
 /// The lag is unknown if the source's last response is older than this.
-const RESPONSE_AGE_MAX: Duration = Duration::from_secs(10);
+const MAX_RESPONSE_AGE: Duration = Duration::from_secs(10);
 
 /// A new leader reports the source as unavailable if it has had no response for this long.
 const FIRST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -28,7 +28,7 @@ const QUIET_PERIOD: Duration = Duration::from_secs(1);
 
 /// The most offsets that one append may cover. A segment has 2³¹ offsets, and segments must be
 /// contiguous, so empty batches bridge longer gaps.
-const APPEND_OFFSETS_MAX: Offset = 1 << 29;
+const MAX_APPEND_OFFSETS: Offset = 1 << 29;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Now {
@@ -307,9 +307,9 @@ impl PartitionCopy {
         let mut changes = Vec::from_iter((start > log.start).then_some(MirrorChange::AdvanceStart(start)));
         if self.view.state.copies() && !batches.is_empty() {
             (self.changed_at, self.must_commit) = (now.monotonic, log.end);
-            batches.retain(|batch| batch.base_offset() - log.end <= APPEND_OFFSETS_MAX);
+            batches.retain(|batch| batch.base_offset() - log.end <= MAX_APPEND_OFFSETS);
             if batches.is_empty() {
-                batches.extend(filler(log.end + APPEND_OFFSETS_MAX - 1));
+                batches.extend(filler(log.end + MAX_APPEND_OFFSETS - 1));
             }
             changes.push(MirrorChange::Append(batches));
         }
@@ -386,7 +386,7 @@ impl PartitionCopy {
         status.last_response_age_ms = if self.has_responded { age.as_millis() as i64 } else { -1 };
         let Some(log) = log else { return };
         status.is_verified = self.needs_source() && self.phase == Phase::Copying && self.error.is_none();
-        let is_fresh = status.is_verified && age <= RESPONSE_AGE_MAX;
+        let is_fresh = status.is_verified && age <= MAX_RESPONSE_AGE;
         let obstacle = self.obstacle(is_fresh, log);
         (status.leader_epoch, status.end_offset, status.is_ready) =
             (log.leader_epoch.0, log.high_watermark, obstacle.is_none());

@@ -24,7 +24,7 @@ const REFERENCES: &str = SourceProperties::REFERENCES;
 const ENCRYPTED: &str = "raftsman.encrypted";
 
 /// The key is derived without stretching, so the secret has to be long.
-const SECRET_CHARS_MIN: usize = 32;
+const MIN_SECRET_CHARS: usize = 32;
 
 /// A reference to any other variable could send a broker's own secrets to the source.
 const VARIABLE_PREFIX: &str = "LINK_";
@@ -67,8 +67,8 @@ impl CredentialSettings {
             return Ok(Some(note(NoteKind::Credentials, "", &message)));
         };
         features::check_link_option(image, LINK_CREDENTIALS_KEY.name()).map_err(SettingsError::MetadataVersion)?;
-        if secret.chars().count() < SECRET_CHARS_MIN {
-            return Err(SettingsError::ShortKey { min_chars: SECRET_CHARS_MIN });
+        if secret.chars().count() < MIN_SECRET_CHARS {
+            return Err(SettingsError::ShortKey { min_chars: MIN_SECRET_CHARS });
         }
         // A new nonce would make an unchanged link look changed.
         let stored = image.links.get(name).and_then(|link| link.settings.properties.0.get(ENCRYPTED));

@@ -31,12 +31,12 @@ pub(super) fn client_options(
     credentials: &CredentialSettings,
 ) -> Result<ClientOptions, SettingsError> {
     let (properties, config_dir) = (&credentials.open(link, stored)?, credentials.config_dir.as_deref());
-    let login = login_module(properties)?;
+    let auth = login_module(properties)?;
     let property = |key: &str| {
-        if key == node::SASL_JAAS_CONFIG.name() { Some(login.to_owned()) } else { properties.0.get(key).cloned() }
+        if key == node::SASL_JAAS_CONFIG.name() { Some(auth.to_owned()) } else { properties.0.get(key).cloned() }
     };
     // The options of a login module can name the stores for an OAuth provider.
-    let modules = jaas::parse(login).map_err(SettingsError::InvalidJaasConfig)?;
+    let modules = jaas::parse(auth).map_err(SettingsError::InvalidJaasConfig)?;
     for (key, value) in properties.0.iter().chain(modules.iter().flat_map(|module| &module.options)) {
         check_file(key, value, config_dir)?;
     }

@@ -236,8 +236,8 @@ mod tests {
             if let Some(gone) = gone {
                 fs.remove_file(&files.path(gone, ".deleted")).expect("removed");
             }
-            let no_room = StorageError::new("rename", &files.path("log", ".swap"), ErrorKind::StorageFull.into());
-            let error = renamed.undo(&storage, no_room);
+            let no_space = StorageError::new("rename", &files.path("log", ".swap"), ErrorKind::StorageFull.into());
+            let error = renamed.undo(&storage, no_space);
             assert_eq!(error.is_transient(), gone.is_none(), "{gone:?}: {error}");
             assert_eq!(fs.exists(&files.path("log", "")).expect("known"), gone != Some("log"));
         }

@@ -22,7 +22,7 @@ pub enum CompactionError {
     Superseded,
     /// A stored batch is damaged. It is not rewritten, because a new CRC would hide the damage.
     #[error("{} is corrupt at offset {offset}: {source}", path.display())]
-    Damaged { path: PathBuf, offset: Offset, source: BatchError },
+    Corrupt { path: PathBuf, offset: Offset, source: BatchError },
     /// A file operation failed. Acknowledged records are not affected, but the disk should be
     /// checked.
     #[error(transparent)]

@@ -268,7 +268,7 @@ impl Compaction {
                 }
                 let context = BatchContext { is_obsolete: status.is_obsolete, ends_group: ends_segment && i == last };
                 let retained = rules.retain(&batch, context);
-                let retained = retained.map_err(|error| damaged(&self.storage, source, header, error))?;
+                let retained = retained.map_err(|error| corrupt(&self.storage, source, header, error))?;
                 kept.is_changed |= !matches!(retained, Retained::All);
                 let (header, bytes): (BatchHeader, &[u8]) = match &retained {
                     Retained::All => (*header, batch.bytes()),
@@ -276,7 +276,7 @@ impl Compaction {
                     Retained::Part(bytes) => {
                         throttler.maybe_throttle(bytes.len() as u64)?;
                         let parsed = BatchHeader::parse(bytes);
-                        (parsed.map_err(|error| damaged(&self.storage, source, header, error))?, bytes)
+                        (parsed.map_err(|error| corrupt(&self.storage, source, header, error))?, bytes)
                     }
                 };
                 kept.bytes += bytes.len() as u64;
@@ -324,13 +324,13 @@ fn walk_batches(
         let header = match scanner.header()? {
             Scanned::Batch(header) => header,
             Scanned::End => return Ok(true),
-            Scanned::Bad(source) => return Err(CompactionError::Damaged { path, offset, source }),
+            Scanned::Bad(source) => return Err(CompactionError::Corrupt { path, offset, source }),
         };
         // The CRC does not cover the offset, and a wrong one would make an old value the newest.
         if header.base_offset < offset || header.next_offset() > next_base {
             let what = "its offset does not match its position";
             let source = BatchError::Inconsistent { base_offset: header.base_offset, what };
-            return Err(CompactionError::Damaged { path, offset: previous, source });
+            return Err(CompactionError::Corrupt { path, offset: previous, source });
         }
         let bytes = scanner.batch(&header)?;
         throttler.maybe_throttle(bytes.len() as u64)?;
@@ -351,10 +351,10 @@ fn checked(
     bytes: Bytes,
 ) -> Result<RecordBatch, CompactionError> {
     let batch = RecordBatch::parse(bytes).and_then(|batch| batch.check_crc().map(|()| batch));
-    batch.map_err(|error| damaged(storage, source, header, error))
+    batch.map_err(|error| corrupt(storage, source, header, error))
 }
 
-fn damaged(storage: &LogStorage, source: &SourceSegment, header: &BatchHeader, error: BatchError) -> CompactionError {
+fn corrupt(storage: &LogStorage, source: &SourceSegment, header: &BatchHeader, error: BatchError) -> CompactionError {
     let path = Segment::log_path(storage, source.facts.base_offset);
-    CompactionError::Damaged { path, offset: header.base_offset, source: error }
+    CompactionError::Corrupt { path, offset: header.base_offset, source: error }
 }

@@ -59,14 +59,14 @@ impl LogDirectory {
         }
         self.sync_names()?;
         // Not before: a folder that keeps its name through a crash needs its log start offset.
-        self.forget_offsets_if_there_is_room(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())
+        self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())
     }
 
     /// Gives kept partitions these names durably. Their log start offsets are checkpointed first, so
     /// that no crash brings deleted records back.
     pub fn revive_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
         // A crash may have left the offsets of another topic with the same name.
-        self.forget_offsets_if_there_is_room(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())?;
+        self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())?;
         let mut starts = self.read_log_start_offsets()?;
         starts.extend(partitions.iter().map(|(name, kept)| (name.clone(), kept.log_start_offset)));
         match self.write_log_start_offsets(&starts) {

@@ -48,7 +48,7 @@ pub enum DirectoryError {
          and start again; the directories kept_* belong to topics that were deleted; do not remove the files \
          raftsman-journal-*: {source}"
     )]
-    NoRoomForJournal { bytes: u64, source: StorageError },
+    NoSpaceForJournal { bytes: u64, source: StorageError },
     /// A file in the directory is invalid, or storage failed.
     #[error(transparent)]
     Log(#[from] LogError),

@@ -127,7 +127,7 @@ impl LogDirectory {
         let name_of = |path: &Path| path.file_name().and_then(|name| name.to_str()).unwrap_or_default().to_owned();
         let partition_of = |name: &str| parse_name(name).or_else(|| future_of(name));
         let partitions: Vec<_> = directories.iter().filter_map(|path| partition_of(&name_of(path))).collect();
-        self.forget_offsets_if_there_is_room(&partitions)?;
+        self.forget_offsets_if_there_is_space(&partitions)?;
         let mut renamed = Vec::with_capacity(directories.len());
         for directory in directories {
             let name = name_of(directory);
@@ -141,7 +141,7 @@ impl LogDirectory {
         Ok(renamed)
     }
 
-    pub(super) fn forget_offsets_if_there_is_room(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
+    pub(super) fn forget_offsets_if_there_is_space(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
         match self.forget_offsets(partitions) {
             // The next checkpoint leaves the lines out. Until then the note in a new log's directory
             // overrules them.

@@ -14,7 +14,7 @@ use crate::error::IoContext;
 
 const SUFFIX: &str = "_quarantine-stray";
 /// Longer topic names are shortened, so that the name fits into 255 bytes.
-const TOPIC_BYTES_MAX: usize = 150;
+const MAX_TOPIC_BYTES: usize = 150;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum QuarantineKind {
@@ -49,7 +49,7 @@ pub struct Quarantined {
 impl Quarantined {
     fn name(&self) -> String {
         let Quarantined { at, topic, since, kind } = self;
-        let topic = topic.get(..TOPIC_BYTES_MAX).unwrap_or(topic);
+        let topic = topic.get(..MAX_TOPIC_BYTES).unwrap_or(topic);
         let id = u128::from_be_bytes(at.topic_id.0.0);
         format!("{topic}-{}.{id:032x}_{}_{}{SUFFIX}", at.partition, since.0, kind.name())
     }
@@ -83,7 +83,7 @@ impl LogDirectory {
     /// Renames a closed replica's directory durably, and removes it from the checkpoint files.
     pub fn quarantine_replica(&self, replica: &Path, quarantined: &Quarantined) -> Result<(), DirectoryError> {
         let name = TopicPartition { topic: Arc::clone(&quarantined.topic), partition: quarantined.at.partition };
-        self.forget_offsets_if_there_is_room(&[name])?;
+        self.forget_offsets_if_there_is_space(&[name])?;
         self.rename_partition(replica, &self.quarantine_path(quarantined))
     }
 }

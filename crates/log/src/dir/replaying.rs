@@ -32,9 +32,9 @@ impl LogDirectory {
             let replicas: Vec<_> = with_id.filter(|(at, _)| content.has(*at)).collect();
             replayed.bytes = match self.write_durably(&content, &replicas) {
                 Err(error) if error.is_out_of_space() => {
-                    self.make_room(&content)?;
+                    self.make_space(&content)?;
                     self.write_durably(&content, &replicas).map_err(|source| match source.is_out_of_space() {
-                        true => DirectoryError::NoRoomForJournal { bytes: content.bytes(), source },
+                        true => DirectoryError::NoSpaceForJournal { bytes: content.bytes(), source },
                         false => source.into(),
                     })?
                 }
@@ -99,7 +99,7 @@ impl LogDirectory {
     }
 
     /// Frees what a node would otherwise free only once its logs are open.
-    fn make_room(&self, content: &JournalContent) -> Result<(), DirectoryError> {
+    fn make_space(&self, content: &JournalContent) -> Result<(), DirectoryError> {
         self.remove_all_retired()?;
         Ok(content.trim_files(&*self.fs)?)
     }

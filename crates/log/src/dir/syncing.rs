@@ -11,7 +11,7 @@ use crate::flush::FlushTicket;
 /// Up to this many dirty logs are synced file by file, because a sync of the whole volume also
 /// waits for the writes of other programs. With more logs it is faster nevertheless (figures in
 /// `docs/performance.md`).
-const SINGLE_SYNCS_MAX: usize = 8;
+const MAX_SINGLE_SYNCS: usize = 8;
 
 impl LogDirectory {
     /// Makes everything ever written to the directory durable, including what a process that has
@@ -46,7 +46,7 @@ impl LogDirectory {
         match tickets.len() {
             // A single sync has nothing to run in parallel with.
             0 | 1 => {}
-            2..=SINGLE_SYNCS_MAX => tickets.iter().for_each(|ticket| ticket.begin()),
+            2..=MAX_SINGLE_SYNCS => tickets.iter().for_each(|ticket| ticket.begin()),
             _ => self.sync_together(tickets, on_progress),
         }
     }

@@ -9,7 +9,7 @@ use crate::error::is_out_of_files;
 
 /// How many open files may be closed to open one other file. More than one, because other threads
 /// open files, too.
-const CLOSED_FILES_MAX: usize = 8;
+const MAX_CLOSED_FILES: usize = 8;
 
 /// A file system that limits how many segment files logs keep open, see [`OpenFiles`]. Clones share
 /// the limit. If any other operation fails because too many files are open, some segment files are
@@ -25,11 +25,11 @@ impl BoundedFs {
         BoundedFs { inner, files }
     }
 
-    fn with_room<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    fn with_space<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
         let mut tries = 0;
         loop {
             match open() {
-                Err(error) if is_out_of_files(&error) && tries < CLOSED_FILES_MAX && self.files.free_one() => {
+                Err(error) if is_out_of_files(&error) && tries < MAX_CLOSED_FILES && self.files.free_one() => {
                     tries += 1
                 }
                 outcome => return outcome,
@@ -40,7 +40,7 @@ impl BoundedFs {
 
 impl FileSystem for BoundedFs {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
-        self.with_room(|| self.inner.open(path, mode))
+        self.with_space(|| self.inner.open(path, mode))
     }
 
     fn create_directories(&self, path: &Path) -> io::Result<()> {
@@ -48,7 +48,7 @@ impl FileSystem for BoundedFs {
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
-        self.with_room(|| self.inner.list(path))
+        self.with_space(|| self.inner.list(path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -64,11 +64,11 @@ impl FileSystem for BoundedFs {
     }
 
     fn remove_directory(&self, path: &Path) -> io::Result<()> {
-        self.with_room(|| self.inner.remove_directory(path))
+        self.with_space(|| self.inner.remove_directory(path))
     }
 
     fn sync_directory(&self, path: &Path) -> io::Result<()> {
-        self.with_room(|| self.inner.sync_directory(path))
+        self.with_space(|| self.inner.sync_directory(path))
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
@@ -80,7 +80,7 @@ impl FileSystem for BoundedFs {
     }
 
     fn set_modified(&self, path: &Path, time: WallTime) -> io::Result<()> {
-        self.with_room(|| self.inner.set_modified(path, time))
+        self.with_space(|| self.inner.set_modified(path, time))
     }
 
     fn space(&self, path: &Path) -> io::Result<VolumeSpace> {
@@ -88,11 +88,11 @@ impl FileSystem for BoundedFs {
     }
 
     fn open_volume(&self, path: &Path) -> io::Result<Arc<dyn Volume>> {
-        self.with_room(|| self.inner.open_volume(path))
+        self.with_space(|| self.inner.open_volume(path))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
-        self.with_room(|| self.inner.lock(path))
+        self.with_space(|| self.inner.lock(path))
     }
 
     fn reserve_files(&self, directory: &Path) -> io::Result<()> {

@@ -59,13 +59,13 @@ mod tests {
             let directory = tempfile::tempdir().expect("a directory");
             let path = directory.path().join(".lock");
             let open = || File::create(&path).expect("opened");
-            let refusal = || RealLock::take(&path, NATIVE).err().map(|error| error.kind());
+            let rejection = || RealLock::take(&path, NATIVE).err().map(|error| error.kind());
             let theirs = open();
             lock(&theirs).expect("free");
-            assert_eq!(refusal(), Some(io::ErrorKind::WouldBlock));
+            assert_eq!(rejection(), Some(io::ErrorKind::WouldBlock));
             drop(theirs);
             let ours = RealLock::take(&path, NATIVE).expect("free again");
-            assert_eq!(refusal(), Some(io::ErrorKind::WouldBlock));
+            assert_eq!(rejection(), Some(io::ErrorKind::WouldBlock));
             assert!(lock(&open()).is_err(), "the refused attempt has released nothing");
             drop(ours);
             lock(&open()).expect("released");

@@ -11,7 +11,7 @@ use crate::error::{IoContext, StorageError};
 
 /// How many of the least recently used files are searched for one that can be closed without a
 /// sync.
-const CANDIDATES_MAX: usize = 32;
+const MAX_CANDIDATES: usize = 32;
 /// File handles kept in reserve, so that a started operation can finish when no more files can be
 /// opened.
 const SPARES: usize = 4;
@@ -109,7 +109,7 @@ impl OpenFiles {
 
     /// Closes the least recently used idle file. Returns false if there is none.
     pub(crate) fn close_one(&self) -> bool {
-        for count in [CANDIDATES_MAX, usize::MAX] {
+        for count in [MAX_CANDIDATES, usize::MAX] {
             let oldest = self.oldest(count);
             if oldest.iter().any(|slot| slot.close_if_idle(false)) || oldest.iter().any(|slot| slot.close_if_idle(true))
             {
@@ -153,7 +153,7 @@ impl OpenFiles {
     }
 
     /// Closes idle files until one more may be opened.
-    fn make_room(&self) {
+    fn make_space(&self) {
         while self.open_count() >= self.limit && self.close_one() {}
     }
 
@@ -277,7 +277,7 @@ impl SegmentFile {
         }
         slot.close(&mut state);
         if let Some(files) = &slot.files {
-            files.make_room();
+            files.make_space();
         }
         let file = open(fs, &path(), mode)?;
         state.file = Some(Arc::clone(&file));

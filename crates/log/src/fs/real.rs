@@ -34,7 +34,7 @@ const DONTCACHE_FROM_BYTES: usize = 64 * 1024;
 /// twice.
 const PAGE_BYTES: u64 = 4096;
 /// The most slices that one call accepts (`IOV_MAX` on all supported systems).
-const SLICES_MAX: usize = 1024;
+const MAX_SLICES: usize = 1024;
 
 #[derive(Debug)]
 struct RealFile {
@@ -225,8 +225,8 @@ impl RealFile {
 
 /// The first `bytes` of the slices, or fewer if that takes more slices than one call accepts.
 fn first_bytes<'a>(slices: &'a [IoSlice<'_>], mut bytes: usize) -> Vec<IoSlice<'a>> {
-    let mut first = Vec::with_capacity(slices.len().min(SLICES_MAX));
-    for slice in slices.iter().take(SLICES_MAX) {
+    let mut first = Vec::with_capacity(slices.len().min(MAX_SLICES));
+    for slice in slices.iter().take(MAX_SLICES) {
         let taken = slice.len().min(bytes);
         bytes -= taken;
         if taken > 0 {
@@ -348,10 +348,10 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_flag_is_replaced_by_plain_writes_and_not_tried_again() {
-        for refusal in [Errno::OPNOTSUPP, Errno::INVAL, Errno::NOSYS] {
+    fn a_rejected_flag_is_replaced_by_plain_writes_and_not_tried_again() {
+        for rejection in [Errno::OPNOTSUPP, Errno::INVAL, Errno::NOSYS] {
             let place = tempfile::tempdir().unwrap();
-            let (fs, asked) = with(move |_, _, _| Err(refusal));
+            let (fs, asked) = with(move |_, _, _| Err(rejection));
             let (other, other_asked) = with(|file, slices, offset| rustix::io::pwritev(file, slices, offset));
             for (i, name) in ["a", "b"].into_iter().enumerate() {
                 let path = place.path().join(name);
@@ -361,7 +361,7 @@ mod tests {
                 file.write_pieces_at(&[first.clone(), second.clone()], OFFSET + LARGE as u64).unwrap();
                 let written = std::fs::read(&path).unwrap();
                 assert_eq!(written[OFFSET as usize..], [content(1), first.to_vec(), second.to_vec()].concat());
-                assert_eq!(asked.load(Ordering::Relaxed), 1, "{refusal:?} once for all files of the directory");
+                assert_eq!(asked.load(Ordering::Relaxed), 1, "{rejection:?} once for all files of the directory");
 
                 // Another directory depends on its own file system only.
                 other.open(&path, OpenMode::Create).unwrap().write_all_at(&content(4), 0).unwrap();
@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_refusal_of_the_flag_loses_nothing_and_other_errors_do_not_disable_it() {
+    fn a_late_rejection_of_the_flag_loses_nothing_and_other_errors_do_not_disable_it() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("a");
         // A third is written before the file system starts to refuse the flag.
@@ -429,7 +429,7 @@ mod tests {
     #[test]
     #[cfg(target_os = "linux")]
     fn the_kernels_flag_is_used_where_it_has_one() {
-        let mut refused = Vec::new();
+        let mut rejected = Vec::new();
         for place in [std::env::temp_dir(), std::env::current_dir().unwrap()] {
             let Ok(place) = tempfile::tempdir_in(&place) else { continue };
             let path = place.path().join("a");
@@ -446,14 +446,14 @@ mod tests {
                 assert_eq!(std::fs::read(place.path().join("b")).unwrap(), content(8));
                 return;
             }
-            refused.push(place.path().display().to_string());
+            rejected.push(place.path().display().to_string());
         }
         let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         let has_flag = kernel_version(&release) >= (6, 14);
         // CI runs on a newer kernel with a file system that supports the flag.
         assert!(
             !has_flag || std::env::var("CI").as_deref() != Ok("true"),
-            "the flag is refused by {release} in {refused:?}"
+            "the flag is refused by {release} in {rejected:?}"
         );
     }
 }

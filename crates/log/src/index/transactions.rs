@@ -110,7 +110,7 @@ pub(crate) fn parse_transaction_index(bytes: &[u8], base_offset: Offset) -> Opti
     (rest.is_empty() && rising).then_some(entries)
 }
 
-fn damaged() -> io::Error {
+fn corrupt() -> io::Error {
     io::Error::new(ErrorKind::InvalidData, "it is corrupt")
 }
 
@@ -139,7 +139,7 @@ impl TransactionIndex {
         let mut bytes = vec![0; (self.persisted - first).min(BLOCK_ENTRIES) * ENTRY_BYTES];
         let is_whole = read_full_at(file, &mut bytes, (first * ENTRY_BYTES) as u64)? == bytes.len();
         let is_intact = is_whole && checksum(&bytes) == self.blocks[block].checksum;
-        parse_transaction_index(&bytes, base_offset).filter(|_| is_intact).ok_or_else(damaged)
+        parse_transaction_index(&bytes, base_offset).filter(|_| is_intact).ok_or_else(corrupt)
     }
 
     /// The content of the file; `None` if it lacks the entries that were written.
@@ -206,7 +206,7 @@ impl TransactionIndex {
         if first_block < self.blocks.len() {
             let path = TransactionIndex::path(storage, base_offset);
             let file = match storage.fs.open(&path, OpenMode::Read) {
-                Err(error) if error.kind() == ErrorKind::NotFound => Err(damaged()),
+                Err(error) if error.kind() == ErrorKind::NotFound => Err(corrupt()),
                 opened => opened,
             };
             let file = storage.reader(file.context("open", &path)?);

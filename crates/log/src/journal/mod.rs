@@ -32,7 +32,7 @@ use crate::meta_file::set_journal_mark;
 /// The size of each file at first. A node that writes little never needs more.
 const FIRST_FILE_BYTES: u64 = 1 << 20;
 /// A smaller file would be full with every flush.
-const FILE_BYTES_MIN: u64 = 32 << 10;
+const MIN_FILE_BYTES: u64 = 32 << 10;
 /// The factor by which the files grow when one gets crowded.
 const GROWTH: u64 = 8;
 /// A file is created or grows only if this many times its size is free.
@@ -79,7 +79,7 @@ struct Queue {
     /// Copies of the writer's figures.
     position: u64,
     capacity: u64,
-    has_refused: bool,
+    has_rejected: bool,
     /// Includes the entries that are not written yet.
     current: Partitions,
     previous: Partitions,
@@ -120,7 +120,7 @@ impl Journal {
         if fits {
             queue.push(entry);
         }
-        queue.has_refused |= !fits;
+        queue.has_rejected |= !fits;
         fits
     }
 
@@ -200,10 +200,10 @@ impl Journal {
     /// # Errors
     /// Storage. After a transient error, call it again later.
     pub fn turn(&self, bytes_max: u64) -> Result<Vec<TopicIdPartition>, LogError> {
-        let file_bytes_max = (bytes_max / 2).max(FILE_BYTES_MIN).next_multiple_of(BLOCK_BYTES as u64);
+        let file_bytes_max = (bytes_max / 2).max(MIN_FILE_BYTES).next_multiple_of(BLOCK_BYTES as u64);
         let mut other = lock(&self.other);
         let Some(other) = other.as_mut() else {
-            lock(&self.queue).has_refused = false;
+            lock(&self.queue).has_rejected = false;
             *other = Some(self.create(FIRST_FILE_BYTES.min(file_bytes_max))?);
             return Ok(Vec::new());
         };
@@ -223,13 +223,13 @@ impl Journal {
         let queue = &mut *lock(&self.queue);
         queue.previous = std::mem::take(&mut queue.current);
         queue.entries.iter().for_each(|entry| note(&mut queue.current, entry));
-        (queue.position, queue.capacity, queue.has_refused) = (0, file.capacity, false);
+        (queue.position, queue.capacity, queue.has_rejected) = (0, file.capacity, false);
         (writer.position, writer.buffer, writer.file) = (0, AlignedBuffer::default(), Some(file));
     }
 
     fn create(&self, bytes: u64) -> Result<OtherFile, StorageError> {
         let (fs, directory) = (&*self.fs, &self.directory);
-        if !self.has_room_for(2 * bytes)? {
+        if !self.has_space_for(2 * bytes)? {
             return Err(StorageError::new("create a journal in", directory, ErrorKind::StorageFull.into()));
         }
         // An earlier attempt may have left files, which have no entries.
@@ -247,7 +247,7 @@ impl Journal {
         Ok(OtherFile { file: second, is_free: true, wanted_bytes: bytes })
     }
 
-    fn has_room_for(&self, bytes: u64) -> Result<bool, StorageError> {
+    fn has_space_for(&self, bytes: u64) -> Result<bool, StorageError> {
         let space = self.fs.space(&self.directory).context("measure", &self.directory)?;
         Ok(bytes <= space.free / FREE_SPACE_FACTOR)
     }
@@ -263,7 +263,7 @@ impl Journal {
         other.file.reuse(&*self.fs, &self.directory, Generation::new(next))?;
         lock(&self.queue).previous.clear();
         other.is_free = true;
-        if other.file.capacity < other.wanted_bytes && self.has_room_for(other.wanted_bytes)? {
+        if other.file.capacity < other.wanted_bytes && self.has_space_for(other.wanted_bytes)? {
             other.file.grow(other.wanted_bytes)?;
         }
         Ok(())
@@ -290,7 +290,7 @@ impl Queue {
     }
 
     fn is_crowded(&self) -> bool {
-        self.has_refused || self.position > self.capacity / 4 * 3
+        self.has_rejected || self.position > self.capacity / 4 * 3
     }
 }
 

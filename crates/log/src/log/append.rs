@@ -341,7 +341,7 @@ impl Log {
         let seal = active.transactions.seal(&self.storage, active.base_offset)?;
         write_snapshot(&self.storage, base_offset, &self.producers, seal)?;
         if self.config.preallocate {
-            active.release_room(&self.storage)?;
+            active.release_space(&self.storage)?;
         }
         let created = Segment::create(&self.storage, base_offset, now, &self.config)?;
         // Up to here, nothing has changed that a retry could not repeat.

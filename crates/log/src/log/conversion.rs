@@ -30,7 +30,7 @@ use crate::storage::LogStorage;
 const BLOCK_BYTES: usize = 256 * 1024;
 /// The highest position that an index entry can have. Small messages grow to more than twice their
 /// size, so a segment may have to be split.
-pub(super) const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
+pub(super) const MAX_SEGMENT_BYTES: u64 = i32::MAX as u64;
 /// A conversion leaves this much of the disk free, for the replicas that are opened meanwhile.
 pub(crate) const CONVERSION_RESERVE_BYTES: u64 = 64 << 20;
 

@@ -45,13 +45,13 @@ impl LogOpening {
         let storage = LogStorage::new(self.fs.clone(), self.directory.as_path());
         let keeping = Keeping { corrupt_segments: false, written_batches: true, truncated_in };
         let mut opened = self.clone().open_keeping(report, keeping);
-        let Err(LogError::DamagedBelowRecoveryPoint { recovery_point, .. }) = opened else { return opened };
+        let Err(LogError::CorruptBelowRecoveryPoint { recovery_point, .. }) = opened else { return opened };
         let (end, is_intact) = end_of_log(&storage, self.recovery_point, recovery_point, truncated_in)?;
         if !is_intact && !may_lose_end {
             return opened;
         }
         let mut corrupt = Vec::new();
-        while let Err(LogError::DamagedBelowRecoveryPoint { path, position, offset, .. }) = &opened {
+        while let Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, .. }) = &opened {
             let Some(base_offset) = segment_base_offset(path) else { break };
             if !add_segments(&storage, (base_offset, *position, *offset), end)? && !corrupt.is_empty() {
                 break;

@@ -53,7 +53,7 @@ impl EpochComparison {
     }
 
     /// The single batch that contradicts the file, so that one of the two is damaged.
-    pub(super) fn damaged(&self) -> Option<&SuspectBatch> {
+    pub(super) fn corrupt(&self) -> Option<&SuspectBatch> {
         self.suspect.as_ref().filter(|_| self.contradictions == 1 && self.is_confirmed)
     }
 }
@@ -77,7 +77,7 @@ pub(super) fn agrees_at(
             Ok(file_epoch(found.header.base_offset) && file_epoch(found.header.last_offset()))
         }
         // Reading the batch reports the damage.
-        Ok(None) | Err(FindError::Damaged { .. }) => Ok(true),
+        Ok(None) | Err(FindError::Corrupt { .. }) => Ok(true),
         Err(FindError::Storage(error)) => Err(error),
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn restore_epochs(
     let mut epochs = match agreed {
         Ok(mut epochs) => {
             empty_epoch = epochs.latest().filter(|entry| entry.start_offset == end);
-            let batches_are_right = loaded.epoch_comparison.damaged().is_none();
+            let batches_are_right = loaded.epoch_comparison.corrupt().is_none();
             if batches_are_right && loaded.epochs.iter().any(|(epoch, offset)| epochs.epoch_of(*offset) != Some(*epoch))
             {
                 epochs.truncate_from_end(loaded.scanned_from.unwrap_or(end));

@@ -11,7 +11,7 @@ use crate::journal::{Journal, JournalCommit};
 
 /// The most bytes of one log that a flush gives to the journal. More are written only once, to the
 /// segment. When the disk cannot keep up, flushes get larger, and so stop writing twice.
-const JOURNALLED_BYTES_MAX: u64 = 64 << 10;
+const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
 
 /// A log's part of a group commit.
 #[derive(Debug)]
@@ -65,7 +65,7 @@ impl Log {
         let bytes = active.size - position;
         // Deferred batches keep no file open, so syncing them would only open another one.
         let has_file_to_free = self.wants_files_flushed() && active.has_unsynced_file();
-        if bytes > JOURNALLED_BYTES_MAX || self.flushed_offset < active.base_offset || has_file_to_free {
+        if bytes > MAX_JOURNALLED_BYTES || self.flushed_offset < active.base_offset || has_file_to_free {
             return None;
         }
         // If the batches cannot be read, the flush of the file shows what is wrong.

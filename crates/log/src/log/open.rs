@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use raftsman_types::{Offset, TopicId, WallTime};
 
-use super::conversion::{Converter, SEGMENT_BYTES_MAX};
+use super::conversion::{Converter, MAX_SEGMENT_BYTES};
 use super::epoch_recovery::restore_epochs;
 use super::partition_files::{
     CAP_NAME, Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_topic_id, snapshot_path,
@@ -81,7 +81,7 @@ impl LogOpening {
                 let storage = LogStorage::new(Arc::clone(&self.fs), self.directory.as_path());
                 let converted = |bytes| report(OpeningWork::Converted(bytes));
                 let converter =
-                    Converter { storage: &storage, segment_bytes_max: SEGMENT_BYTES_MAX, converted: &converted };
+                    Converter { storage: &storage, segment_bytes_max: MAX_SEGMENT_BYTES, converted: &converted };
                 Log::open_left(self, converter.convert_all()?, &checked, keeping)
             }
             opened => opened,
@@ -120,7 +120,7 @@ impl Log {
     /// and then syncs them together.
     ///
     /// # Errors
-    /// `DamagedBelowRecoveryPoint` if flushed data is damaged or missing, `LegacyFormat` for
+    /// `CorruptBelowRecoveryPoint` if flushed data is damaged or missing, `LegacyFormat` for
     /// messages from before v2 that cannot be converted, `TopicIdMismatch` if the directory belongs
     /// to another topic, or storage. Nothing is truncated in these cases.
     pub fn open_unsynced(
@@ -381,7 +381,7 @@ fn list_segments(
         {
             let path = Segment::log_path(storage, offset);
             let reason = "the file is missing, but its index exists".to_owned();
-            return Err(LogError::DamagedBelowRecoveryPoint { path, position: 0, offset, recovery_point, reason });
+            return Err(LogError::CorruptBelowRecoveryPoint { path, position: 0, offset, recovery_point, reason });
         }
         let orphan = index_of.is_some_and(|base| !segments.contains_key(&base));
         let left_over = [TEMPORARY_SUFFIX, ".deleted"].iter().any(|suffix| name.ends_with(suffix));

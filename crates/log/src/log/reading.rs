@@ -81,7 +81,7 @@ impl Log {
     /// damaged data is never returned.
     ///
     /// # Errors
-    /// `OutOfRange` if `from` is outside the log (its end is inside), `Damaged` if the batch at
+    /// `OutOfRange` if `from` is outside the log (its end is inside), `Corrupt` if the batch at
     /// `from` is not the one that was written (valid batches before a damaged one are returned
     /// first), or storage.
     pub fn read(
@@ -181,10 +181,10 @@ impl Log {
                 Ok(false) if !segment.is_incomplete || reading.data.next_offset >= end => {}
                 Ok(false) if reading.data.is_empty() => {
                     let source = BatchError::Truncated { needed: BATCH_HEADER_BYTES, available: 0 };
-                    return Err(ReadError::Damaged { path: segment.path(storage), position: segment.size, source });
+                    return Err(ReadError::Corrupt { path: segment.path(storage), position: segment.size, source });
                 }
                 // Return the valid batches before the damage first.
-                Err(ReadError::Damaged { .. }) if !reading.data.is_empty() => break,
+                Err(ReadError::Corrupt { .. }) if !reading.data.is_empty() => break,
                 outcome => return outcome.map(|_| ()),
             }
         }

@@ -17,7 +17,7 @@ impl Log {
     /// makes them durable.
     ///
     /// # Errors
-    /// `Damaged` if the batches are corrupt, or storage. The log stays online.
+    /// `Corrupt` if the batches are corrupt, or storage. The log stays online.
     pub fn rebuild_indexes(&mut self, base_offset: Offset) -> Result<(), ReadError> {
         self.check_online()?;
         let Ok(i) = self.segments.binary_search_by_key(&base_offset, |segment| segment.base_offset) else {
@@ -44,7 +44,7 @@ impl Log {
     /// durable.
     ///
     /// # Errors
-    /// `Damaged` if the batches that a file is derived from are corrupt, or storage.
+    /// `Corrupt` if the batches that a file is derived from are corrupt, or storage.
     pub fn restore_side_files(&mut self) -> Result<usize, ReadError> {
         self.check_online()?;
         let mut restored = usize::from(self.restore_topic_id()?) + usize::from(self.restore_epoch_file()?);
@@ -98,7 +98,7 @@ impl Log {
         let end = segment.check_batches(&self.storage, next_base.unwrap_or(self.log_end_offset))?;
         if segment.is_incomplete {
             let source = BatchError::Inconsistent { base_offset: end, what: "it is missing" };
-            return Err(ReadError::Damaged { path: segment.path(&self.storage), position: segment.size, source });
+            return Err(ReadError::Corrupt { path: segment.path(&self.storage), position: segment.size, source });
         }
         segment.is_before_gap = next_base.is_some_and(|next_base| end < next_base);
         Ok(())

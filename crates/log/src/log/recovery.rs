@@ -135,9 +135,9 @@ impl SegmentLoader<'_> {
             }
         }
         if loaded.log_end_offset < self.recovery_point {
-            return Err(self.damage(&loaded, "the log ends here".to_owned()));
+            return Err(self.corruption(&loaded, "the log ends here".to_owned()));
         }
-        self.refuse_wrong_epoch(&loaded)?;
+        self.reject_wrong_epoch(&loaded)?;
         self.remove_overlapping(&mut loaded, &overlapping)?;
         if cut.is_some() {
             self.remove_behind_cut(&mut loaded, &rest)?;
@@ -153,7 +153,7 @@ impl SegmentLoader<'_> {
             return Ok(true);
         }
         if end.min(base_offset) < self.recovery_point {
-            return Err(self.damage(loaded, format!("the next segment starts at offset {base_offset} instead")));
+            return Err(self.corruption(loaded, format!("the next segment starts at offset {base_offset} instead")));
         }
         Ok(false)
     }
@@ -292,16 +292,16 @@ impl SegmentLoader<'_> {
         // Extra bytes after the last batch do no harm if the next segment continues the offsets.
         let whole = problem.is_none() || next_base == Some(next_offset);
         if let Some(problem) = problem {
-            refuse_legacy_format(self.storage, &segment.path(self.storage), position)?;
+            reject_legacy_format(self.storage, &segment.path(self.storage), position)?;
             let path = segment.path(self.storage);
             if !whole && let Some(recovery_point) = self.protected_end(&path, position, next_offset, next_base)? {
                 if let Some(end) = next_base.filter(|end| self.keeping.corrupt_segments && *end > next_offset) {
                     return Ok(self.keep_corrupt(loaded, segment, length, end).map(|()| true)?);
                 }
                 let (offset, reason) = (next_offset, problem.to_string());
-                return Err(LogError::DamagedBelowRecoveryPoint { path, position, offset, recovery_point, reason });
+                return Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason });
             }
-            self.refuse_wrong_epoch(loaded)?;
+            self.reject_wrong_epoch(loaded)?;
             tracing::info!(segment = %path.display(), position, %problem, "truncating an incomplete write at the end of the log");
             keep_truncated(self.storage, self.keeping.truncated_in, base_offset, Some(position))?;
             segment.cut_tail(self.storage, position)?;
@@ -426,8 +426,8 @@ impl SegmentLoader<'_> {
 
     /// Returns an error for a flushed batch with an impossible leader epoch. If the batch was not
     /// flushed, reading it reports the damage.
-    fn refuse_wrong_epoch(&self, loaded: &LoadedSegments) -> Result<(), LogError> {
-        let Some(suspect) = loaded.epoch_comparison.damaged() else { return Ok(()) };
+    fn reject_wrong_epoch(&self, loaded: &LoadedSegments) -> Result<(), LogError> {
+        let Some(suspect) = loaded.epoch_comparison.corrupt() else { return Ok(()) };
         let (offset, recovery_point) = (suspect.base_offset, self.recovery_point);
         if offset >= recovery_point {
             tracing::error!(segment = %suspect.segment.display(), offset, "a batch has a wrong leader epoch");
@@ -437,22 +437,22 @@ impl SegmentLoader<'_> {
                       which can be removed if the batch is to be believed"
             .to_owned();
         let (path, position) = (suspect.segment.clone(), suspect.position);
-        Err(LogError::DamagedBelowRecoveryPoint { path, position, offset, recovery_point, reason })
+        Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason })
     }
 
-    fn damage(&self, loaded: &LoadedSegments, reason: String) -> LogError {
+    fn corruption(&self, loaded: &LoadedSegments, reason: String) -> LogError {
         let (path, position) = match loaded.segments.last() {
             Some(last) => (last.path(self.storage), last.size),
             None => (self.storage.directory.to_path_buf(), 0),
         };
         let (offset, recovery_point) = (loaded.log_end_offset, self.recovery_point);
-        LogError::DamagedBelowRecoveryPoint { path, position, offset, recovery_point, reason }
+        LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason }
     }
 }
 
 /// Returns an error for a message from before v2, which has to be converted first. It is neither
 /// damage nor a torn tail, which would be cut off.
-fn refuse_legacy_format(storage: &LogStorage, path: &Path, position: u64) -> Result<(), LogError> {
+fn reject_legacy_format(storage: &LogStorage, path: &Path, position: u64) -> Result<(), LogError> {
     let file = storage.fs.open(path, OpenMode::Read).context("open", path)?;
     let end = file.length().context("read", path)?;
     if BatchScanner::new(&*file, path, position.min(end), end, BATCH_HEADER_BYTES).legacy_message()?.is_some() {
@@ -465,8 +465,8 @@ fn refuse_legacy_format(storage: &LogStorage, path: &Path, position: u64) -> Res
 impl From<crate::segment::FindError> for ReadError {
     fn from(error: crate::segment::FindError) -> ReadError {
         match error {
-            crate::segment::FindError::Damaged { path, position, source } => {
-                ReadError::Damaged { path, position, source }
+            crate::segment::FindError::Corrupt { path, position, source } => {
+                ReadError::Corrupt { path, position, source }
             }
             crate::segment::FindError::Storage(error) => ReadError::Storage(error),
         }

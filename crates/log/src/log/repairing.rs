@@ -87,7 +87,7 @@ impl Log {
             Ok(aborted) => {
                 Ok(KnownTransactions { at_start, at_end: self.producers.active(), aborted, is_incomplete: false })
             }
-            Err(ReadError::Storage(error)) if !error.is_damage() => Err(error),
+            Err(ReadError::Storage(error)) if !error.is_corruption() => Err(error),
             Err(_) => Ok(KnownTransactions { is_incomplete: true, ..KnownTransactions::default() }),
         }
     }

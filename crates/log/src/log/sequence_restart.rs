@@ -47,7 +47,7 @@ impl Log {
     fn has_records_of(&self, offset: Offset, header: &BatchHeader, batch: &[u8]) -> Result<Option<bool>, AppendError> {
         let stored = match self.read(offset, 1, self.log_end_offset, true) {
             Ok(read) => read.chunks.concat(),
-            Err(ReadError::OutOfRange { .. } | ReadError::Damaged { .. }) => return Ok(None),
+            Err(ReadError::OutOfRange { .. } | ReadError::Corrupt { .. }) => return Ok(None),
             Err(ReadError::Storage(error)) => return Err(error.into()),
         };
         let is_intact = |earlier: &BatchHeader| {

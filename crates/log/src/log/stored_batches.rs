@@ -33,18 +33,18 @@ impl StoredBatches<'_> {
             let at = position + good as u64;
             let header = match BatchHeader::parse(&block[good..]) {
                 Ok(header) => header,
-                Err(source) => return Ok((good, Some(self.damaged(at, source)))),
+                Err(source) => return Ok((good, Some(self.corrupt(at, source)))),
             };
             let behind = at + header.size_in_bytes() as u64;
             if behind > self.size {
                 let available = (self.size - at) as usize;
                 let source = BatchError::Truncated { needed: header.size_in_bytes(), available };
-                return Ok((good, Some(self.damaged(at, source))));
+                return Ok((good, Some(self.corrupt(at, source))));
             }
             let Some(bytes) = block.get(good..good + header.size_in_bytes()) else { break };
             let batch = RecordBatch::parse(block.slice_ref(bytes)).and_then(|batch| batch.check_crc());
             if let Err(source) = batch.and_then(|()| self.check_position(&header)) {
-                return Ok((good, Some(self.damaged(at, source))));
+                return Ok((good, Some(self.corrupt(at, source))));
             }
             let offset_is_confirmed = self.offset_is_confirmed && header.base_offset == self.expected;
             if !offset_is_confirmed
@@ -52,7 +52,7 @@ impl StoredBatches<'_> {
             {
                 let what = "it follows a gap and overlaps with the next batch";
                 let source = BatchError::Inconsistent { base_offset: header.base_offset, what };
-                return Ok((good, Some(self.damaged(at, source))));
+                return Ok((good, Some(self.corrupt(at, source))));
             }
             good += header.size_in_bytes();
             (self.expected, self.offset_is_confirmed) = (header.next_offset(), true);
@@ -92,10 +92,10 @@ impl StoredBatches<'_> {
     /// The error for a file that ends at `position` although more was written, with `available`
     /// bytes of the next batch.
     pub(super) fn truncated(&self, position: u64, available: usize) -> ReadError {
-        self.damaged(position, BatchError::Truncated { needed: (self.size - position) as usize, available })
+        self.corrupt(position, BatchError::Truncated { needed: (self.size - position) as usize, available })
     }
 
-    fn damaged(&self, position: u64, source: BatchError) -> ReadError {
-        ReadError::Damaged { path: (self.path)(), position, source }
+    fn corrupt(&self, position: u64, source: BatchError) -> ReadError {
+        ReadError::Corrupt { path: (self.path)(), position, source }
     }
 }

@@ -25,7 +25,7 @@ fn is_unfinished(entry: &DirectoryEntry) -> bool {
 /// this before reading any other file. Returns the new listing.
 ///
 /// # Errors
-/// `DamagedBelowRecoveryPoint` for an incomplete segment whose originals are gone, or storage.
+/// `CorruptBelowRecoveryPoint` for an incomplete segment whose originals are gone, or storage.
 pub(super) fn finish_swaps(
     storage: &LogStorage,
     entries: Vec<DirectoryEntry>,
@@ -64,7 +64,7 @@ pub(super) fn finish_swaps(
             }
             Err(InvalidSegment { position, offset, reason }) => {
                 let path = swap_path(storage, base_offset);
-                return Err(LogError::DamagedBelowRecoveryPoint { path, position, offset, recovery_point, reason });
+                return Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason });
             }
         };
         for replaced in logs.range(base_offset..end).map(|(base, _)| *base) {

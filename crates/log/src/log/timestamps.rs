@@ -278,15 +278,15 @@ impl TimestampLookup {
                 Scanned::Batch(header) => header,
                 Scanned::End => return Ok(None),
                 Scanned::Bad(source) => {
-                    return Err(ReadError::Damaged { path: path.clone(), position: scanner.position(), source });
+                    return Err(ReadError::Corrupt { path: path.clone(), position: scanner.position(), source });
                 }
             };
             let position = scanner.position();
-            let damaged = |source| ReadError::Damaged { path: path.clone(), position, source };
+            let corrupt = |source| ReadError::Corrupt { path: path.clone(), position, source };
             // Check skipped batches, too: a damaged timestamp would lead to a wrong answer.
-            let batch = RecordBatch::parse(scanner.batch(&header)?).map_err(damaged)?;
-            batch.check_crc().map_err(damaged)?;
-            if let Some(found) = visit(&batch).map_err(damaged)? {
+            let batch = RecordBatch::parse(scanner.batch(&header)?).map_err(corrupt)?;
+            batch.check_crc().map_err(corrupt)?;
+            if let Some(found) = visit(&batch).map_err(corrupt)? {
                 return Ok(Some(found));
             }
             scanner.skip(&header);

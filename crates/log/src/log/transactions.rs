@@ -24,7 +24,7 @@ use crate::storage::LogStorage;
 
 /// The most producers that are sent to a replica that starts after their batches were deleted. The
 /// most recently active are chosen. This many fit into a frame.
-const HANDED_OVER_MAX: usize = 1000;
+const MAX_HANDED_OVER: usize = 1000;
 
 /// The index entry of a transaction that has just been completed, if it was aborted.
 pub(super) fn aborted_transaction(
@@ -162,10 +162,10 @@ impl Log {
         self.producers.active()
     }
 
-    /// A snapshot as of `offset` of the [`HANDED_OVER_MAX`] most recent producers with batches
+    /// A snapshot as of `offset` of the [`MAX_HANDED_OVER`] most recent producers with batches
     /// below it. For a replica that starts at `offset` and never receives those batches.
     pub fn producers_below(&self, offset: Offset) -> Bytes {
-        let producers = self.producers.below(offset, HANDED_OVER_MAX);
+        let producers = self.producers.below(offset, MAX_HANDED_OVER);
         if producers.len() == 0 {
             return Bytes::new();
         }

@@ -4,7 +4,7 @@ use raftsman_types::Offset;
 
 /// How many transactions are remembered one by one. If there are more, the newest share an entry,
 /// which holds readers back a little longer.
-const ENTRIES_MAX: usize = 4096;
+const MAX_ENTRIES: usize = 4096;
 
 /// Transactions whose marker was not below the last known high watermark. The marker may still be
 /// truncated and the transaction end differently.
@@ -37,7 +37,7 @@ impl UnreplicatedTransactions {
         if marker < self.high_watermark {
             return;
         }
-        let is_full = self.completed.len() == ENTRIES_MAX;
+        let is_full = self.completed.len() == MAX_ENTRIES;
         match self.completed.back_mut().filter(|_| is_full) {
             Some(last) => *last = (last.0.min(first_offset), marker),
             None => self.completed.push_back((first_offset, marker)),
@@ -66,10 +66,10 @@ mod tests {
     #[test]
     fn too_many_transactions_share_an_entry_that_holds_as_long_as_the_last_one() {
         let mut transactions = UnreplicatedTransactions::default();
-        let count = ENTRIES_MAX as Offset + 100;
+        let count = MAX_ENTRIES as Offset + 100;
         (0..count).for_each(|i| transactions.push(2 * i, 2 * i + 1));
-        assert_eq!(transactions.entries().count(), ENTRIES_MAX);
-        let shared = 2 * (ENTRIES_MAX as Offset - 1);
+        assert_eq!(transactions.entries().count(), MAX_ENTRIES);
+        let shared = 2 * (MAX_ENTRIES as Offset - 1);
         assert_eq!(transactions.first_offset(100), Some(100));
         assert_eq!(transactions.first_offset(2 * count - 1), Some(shared));
         assert_eq!(transactions.first_offset(2 * count), None);

@@ -18,7 +18,7 @@ use crate::scanner::{BatchScanner, Scanned};
 
 const BLOCK_BYTES: usize = 256 * 1024;
 /// The most invalid bytes that are examined at once.
-const EXAMINED_BYTES_MAX: u64 = 128 << 20;
+const MAX_EXAMINED_BYTES: u64 = 128 << 20;
 const LENGTH_FIELD: Range<usize> = 8..BATCH_PREFIX_BYTES;
 const MAGIC_POSITION: usize = 16;
 pub(super) const CRC_POSITION: usize = 17;
@@ -117,7 +117,7 @@ impl<'a> SegmentBytes<'a> {
 
     pub(super) fn read(&self, range: Range<u64>) -> Result<Vec<u8>, StorageError> {
         let mut bytes =
-            vec![0; range.end.min(self.length).saturating_sub(range.start).min(EXAMINED_BYTES_MAX) as usize];
+            vec![0; range.end.min(self.length).saturating_sub(range.start).min(MAX_EXAMINED_BYTES) as usize];
         let read = read_full_at(&*self.file, &mut bytes, range.start).context("read", self.path)?;
         bytes.truncate(read);
         Ok(bytes)

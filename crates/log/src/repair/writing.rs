@@ -55,7 +55,7 @@ impl SegmentRepair {
     /// Writes the intact and the fetched batches into a new file, syncs it and reads it back.
     ///
     /// # Errors
-    /// Storage, with [`StorageError::is_damage`] if batches are still missing or the new file is
+    /// Storage, with [`StorageError::is_corruption`] if batches are still missing or the new file is
     /// not valid. The log is unchanged.
     pub fn write(&self, now: WallTime) -> Result<RepairedSegment, StorageError> {
         let storage = &self.target.storage;

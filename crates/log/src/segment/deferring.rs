@@ -12,8 +12,8 @@ use crate::tail_cache::CacheBudget;
 
 /// The most bytes and appends that are deferred in one segment. An append that exceeds this is
 /// written at once, together with the deferred ones.
-const DEFERRED_BYTES_MAX: u64 = 8 << 20;
-const DEFERRED_APPENDS_MAX: usize = 1024;
+const MAX_DEFERRED_BYTES: u64 = 8 << 20;
+const MAX_DEFERRED_APPENDS: usize = 1024;
 
 /// The conditions for leaving writes to a later flush.
 #[derive(Debug, Clone)]
@@ -30,7 +30,7 @@ impl Segment {
         let (Some(deferral), Some(first)) = (deferral, headers.first()) else { return false };
         let (appends, waiting) = self.pending.as_ref().map_or((0, 0), |pending| (pending.len(), pending.bytes()));
         let is_too_small = appends == 0 && bytes.len() < deferral.from_bytes;
-        if is_too_small || appends >= DEFERRED_APPENDS_MAX || waiting + bytes.len() as u64 > DEFERRED_BYTES_MAX {
+        if is_too_small || appends >= MAX_DEFERRED_APPENDS || waiting + bytes.len() as u64 > MAX_DEFERRED_BYTES {
             return false;
         }
         let size = self.size;

@@ -22,7 +22,7 @@ pub(crate) struct FoundBatch {
 
 #[derive(Debug)]
 pub(crate) enum FindError {
-    Damaged { path: PathBuf, position: u64, source: BatchError },
+    Corrupt { path: PathBuf, position: u64, source: BatchError },
     Storage(StorageError),
 }
 
@@ -92,7 +92,7 @@ impl Segment {
         let Some(_) = walked.problem else { return Ok(()) };
         let what = "it follows a gap where the index has another batch";
         let source = BatchError::Inconsistent { base_offset: header.base_offset, what };
-        Err(FindError::Damaged { path, position: found.position, source })
+        Err(FindError::Corrupt { path, position: found.position, source })
     }
 
     /// An offset at or before the first record with at least `timestamp`. Uses an entry of the time
@@ -124,7 +124,7 @@ impl Segment {
         match self.find(storage, file, offset) {
             // Kafka before 3.7 names the first record with the timestamp, not the batch's last one.
             Ok(Some(found)) => Ok(found.header.base_offset <= offset && found.header.max_timestamp == entry.timestamp),
-            Ok(None) | Err(FindError::Damaged { .. }) => Ok(false),
+            Ok(None) | Err(FindError::Corrupt { .. }) => Ok(false),
             Err(FindError::Storage(error)) => Err(error),
         }
     }
@@ -144,7 +144,7 @@ impl Segment {
         let misled = match &found {
             Ok(Some(found)) => found.position == from && found.header.last_offset() > offset,
             Ok(None) => true,
-            Err(FindError::Damaged { position, .. }) => *position == from,
+            Err(FindError::Corrupt { position, .. }) => *position == from,
             Err(FindError::Storage(_)) => return found,
         };
         if misled {
@@ -187,7 +187,7 @@ impl Segment {
             scanner.skip(&header);
             let is_last = !matches!(scanner.header()?, Scanned::Batch(next) if next.last_offset() < offset);
             if is_last && let Err(source) = RecordBatch::parse(bytes).and_then(|batch| batch.check_crc()) {
-                return Err(FindError::Damaged { path, position, source });
+                return Err(FindError::Corrupt { path, position, source });
             }
         }
         Ok(())
@@ -203,7 +203,7 @@ impl Segment {
         offset: Offset,
     ) -> Result<Option<FoundBatch>, FindError> {
         let from = floor.map_or(0, |(position, _)| position);
-        let damaged = |position, source| Err(FindError::Damaged { path: path.to_owned(), position, source });
+        let corrupt = |position, source| Err(FindError::Corrupt { path: path.to_owned(), position, source });
         let mut scanner = BatchScanner::new(file, path, from, self.size, LOOKUP_BLOCK_BYTES);
         if let Some((_, last_offset)) = floor
             && scanner.seek_indexed(last_offset)?.is_none()
@@ -217,7 +217,7 @@ impl Segment {
             let header = match scanner.header()? {
                 Scanned::Batch(header) => header,
                 Scanned::End => return Ok(None),
-                Scanned::Bad(source) => return damaged(position, source),
+                Scanned::Bad(source) => return corrupt(position, source),
             };
             let offset_is_confirmed = match (last, floor) {
                 (None, Some((_, last_offset))) => header.last_offset() == last_offset,
@@ -229,7 +229,7 @@ impl Segment {
                     _ => position,
                 };
                 let what = "its offset does not match its position";
-                return damaged(suspect, BatchError::Inconsistent { base_offset: header.base_offset, what });
+                return corrupt(suspect, BatchError::Inconsistent { base_offset: header.base_offset, what });
             }
             if header.last_offset() >= offset {
                 return Ok(Some(FoundBatch { position, header, offset_is_confirmed }));

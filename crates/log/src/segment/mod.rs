@@ -239,7 +239,7 @@ impl Segment {
     }
 
     /// Releases reserved disk space that was not used.
-    pub(crate) fn release_room(&self, storage: &LogStorage) -> Result<(), StorageError> {
+    pub(crate) fn release_space(&self, storage: &LogStorage) -> Result<(), StorageError> {
         let path = self.path(storage);
         let file = storage.fs.open(&path, OpenMode::ReadWrite).context("open", &path)?;
         file.set_length(self.size).context("truncate", &path)
@@ -342,7 +342,7 @@ impl Segment {
         let base_offset = self.base_offset;
         match self.transactions.truncate(storage, base_offset, offset) {
             // The log restores its producers next, which rebuilds the index.
-            Err(error) if error.is_damage() => self.discard_transaction_index(storage)?,
+            Err(error) if error.is_corruption() => self.discard_transaction_index(storage)?,
             truncated => truncated?,
         }
         let keep = |relative: u32| base_offset + i64::from(relative) < offset;

@@ -161,10 +161,10 @@ impl PendingWrites {
     pub(crate) fn write_deferred(&self, file: &dyn File, upto: u64, cut: bool) -> io::Result<()> {
         let mut write_state = self.write_state.lock();
         let mut pieces = self.all();
-        let mut room = upto.saturating_sub(self.start);
+        let mut space = upto.saturating_sub(self.start);
         for piece in &mut pieces {
-            let kept = room.min(piece.len() as u64);
-            room -= kept;
+            let kept = space.min(piece.len() as u64);
+            space -= kept;
             piece.truncate(kept as usize);
         }
         write_from(&pieces, self.start, &mut write_state, file)?;

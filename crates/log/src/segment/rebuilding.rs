@@ -23,7 +23,7 @@ impl Segment {
             Ok(ControlFlow::Continue(()))
         })?;
         match walked.problem {
-            Some(source) => Err(FindError::Damaged { path, position: walked.position, source }),
+            Some(source) => Err(FindError::Corrupt { path, position: walked.position, source }),
             None => Ok(next_offset),
         }
     }

@@ -108,8 +108,8 @@ impl MemoryFs {
     }
 
     /// How many times opening a file failed because too many were open.
-    pub fn handles_refused(&self) -> u64 {
-        self.state().handles_refused
+    pub fn handles_rejected(&self) -> u64 {
+        self.state().handles_rejected
     }
 
     /// Limits how many files can be open at once; opening one more fails with `EMFILE`.
@@ -407,10 +407,10 @@ impl File for MemoryFile {
             Some(other) => return Err(other.into_error()),
         };
         let free = state.free();
-        let room = state.file_mut(self.id)?.taken().saturating_add(free).saturating_sub(offset);
-        let is_full = room < written as u64;
+        let space = state.file_mut(self.id)?.taken().saturating_add(free).saturating_sub(offset);
+        let is_full = space < written as u64;
         if is_full {
-            written = room as usize;
+            written = space as usize;
         }
         let now = state.now;
         let content = state.file_mut(self.id)?;

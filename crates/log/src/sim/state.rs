@@ -37,7 +37,7 @@ pub(super) struct FsState {
     pub(super) handles: Arc<Mutex<Vec<PathBuf>>>,
     pub(super) handles_max: usize,
     pub(super) handles_left: u64,
-    pub(super) handles_refused: u64,
+    pub(super) handles_rejected: u64,
     /// Failed write-backs of all files.
     pub(super) failed_write_backs: FailedWriteBacks,
 }
@@ -100,7 +100,7 @@ impl Default for FsState {
             handles: Arc::default(),
             handles_max: usize::MAX,
             handles_left: u64::MAX,
-            handles_refused: 0,
+            handles_rejected: 0,
             failed_write_backs: FailedWriteBacks::default(),
         }
     }
@@ -184,7 +184,7 @@ impl FsState {
     pub(super) fn handle(&mut self, path: &Path) -> io::Result<Handle> {
         let mut all = self.handles.lock().unwrap_or_else(PoisonError::into_inner);
         if self.handles_left == 0 || all.len() >= self.handles_max {
-            self.handles_refused += 1;
+            self.handles_rejected += 1;
             return Err(Errno::MFILE.into());
         }
         if self.handles_left < u64::MAX {

@@ -3,4 +3,4 @@
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod conformance;
-mod damage;
+mod corruption;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use raftsman_types::Uuid;
 
 use super::entry::{Acl, Hosts, USER, WILDCARD};
-use super::rights::PatternType;
+use super::permissions::PatternType;
 
 /// An ACL of an image.
 #[derive(Debug)]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ipnet::IpNet;
 
-use super::rights::{Operation, PatternType, Permission, Resource, ResourceType};
+use super::permissions::{Operation, PatternType, Permission, Resource, ResourceType};
 
 /// As a literal name, a host or a user's name: any.
 pub(crate) const WILDCARD: &str = "*";

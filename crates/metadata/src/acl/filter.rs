@@ -1,5 +1,5 @@
 use super::entry::Acl;
-use super::rights::{Operation, PatternType, Permission, ResourceType};
+use super::permissions::{Operation, PatternType, Permission, ResourceType};
 
 /// Selects ACLs to describe or delete. The fields are those of Kafka's requests: a text that is
 /// `None` and the number [`AclFilter::ANY`] select everything.

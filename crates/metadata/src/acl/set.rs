@@ -7,7 +7,7 @@ use raftsman_types::Uuid;
 use super::by_name::{NameTree, Rule};
 use super::entry::{Acl, Hosts, USER, WILDCARD};
 use super::filter::AclFilter;
-use super::rights::{Operation, PatternType, Permission, Resource, ResourceType};
+use super::permissions::{Operation, PatternType, Permission, Resource, ResourceType};
 
 /// All ACLs of an image. A clone shares everything, and comparing skips what is shared.
 #[derive(Debug, Clone, Default)]

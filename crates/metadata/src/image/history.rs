@@ -9,7 +9,7 @@ use crate::MetadataImage;
 use crate::features::RAFTSMAN_METADATA_VERSION;
 
 /// The number of activations that an image remembers.
-const ACTIVATIONS_MAX: usize = 1000;
+const MAX_ACTIVATIONS: usize = 1000;
 
 /// A controller became active.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,7 +49,7 @@ impl MetadataImage {
     pub(crate) fn remember_activation(&mut self, activation: Activation) {
         if self.remembers_activations() {
             self.activations.push_back(activation);
-            if self.activations.len() > ACTIVATIONS_MAX {
+            if self.activations.len() > MAX_ACTIVATIONS {
                 self.activations.pop_front();
             }
         }
@@ -118,8 +118,8 @@ mod tests {
 
     #[test]
     fn a_forgotten_activation_raises_no_alarm() {
-        let present = image(4, &format!("a.b.{}", "c".repeat(ACTIVATIONS_MAX)));
-        assert_eq!(present.activations.len(), ACTIVATIONS_MAX);
+        let present = image(4, &format!("a.b.{}", "c".repeat(MAX_ACTIVATIONS)));
+        assert_eq!(present.activations.len(), MAX_ACTIVATIONS);
         assert_eq!(present.ancestry_of(image(4, "a.b.").position().unwrap()), Contained);
     }
 }

@@ -65,7 +65,7 @@ pub struct MetadataImage {
     pub undeleted: OrdMap<TopicId, i32>,
     /// Topics that are gone for good but still have objects in the bucket, with the time of their
     /// deletion.
-    pub abandoned_folders: OrdMap<TopicId, WallTime>,
+    pub abandoned_prefixes: OrdMap<TopicId, WallTime>,
     /// The cluster links, by name.
     pub links: OrdMap<Arc<str>, Arc<Link>>,
     pub mirrors: OrdMap<TopicId, Arc<Mirror>>,

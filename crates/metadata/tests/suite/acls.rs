@@ -189,7 +189,7 @@ fn before_the_metadata_anonymous_nodes_have_only_cluster_action_and_then_what_th
 fn an_authorizer_that_only_logs_reports_what_was_asked_for_and_allows_it() {
     let lines = Arc::new(Mutex::new(Vec::new()));
     let (log, settings) = (lines.clone(), AuthorizerSettings { only_logs: true, ..Default::default() });
-    let authorizer = Authorizer::reporting(settings, move |refusal| log.lock().unwrap().push(refusal.to_string()));
+    let authorizer = Authorizer::reporting(settings, move |denial| log.lock().unwrap().push(denial.to_string()));
     let (image, ann) = (formed(), user("ann"));
     assert!(authorizer.permits(&image, &ann, Read, Resource::Topic("listed")));
     assert!(authorizer.is_authorized_by_either(
@@ -200,5 +200,5 @@ fn an_authorizer_that_only_logs_reports_what_was_asked_for_and_allows_it() {
     ));
     let lines = lines.lock().unwrap();
     assert!(matches!(&lines[..], [line] if line.starts_with("would refuse User:ann Delete on Topic t")), "{lines:?}");
-    assert_eq!(authorizer.refusals(), 1);
+    assert_eq!(authorizer.rejections(), 1);
 }

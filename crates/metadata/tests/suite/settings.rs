@@ -32,17 +32,17 @@ fn a_topics_settings_must_not_contradict_those_that_it_inherits() {
         let settings: Settings = settings.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
         image.check_topic_settings(&settings, file).map_err(|error| error.to_string())
     };
-    let refused = |min: i64, max: i64| {
+    let rejected = |min: i64, max: i64| {
         let (min_key, max_key) = ("min.compaction.lag.ms", "max.compaction.lag.ms");
         Err(format!("conflict topic config setting {min_key} ({min}) > {max_key} ({max})"))
     };
     assert_eq!(checked(&image, &file, &[("min.compaction.lag.ms", "7"), ("max.compaction.lag.ms", "7")]), Ok(()));
     assert_eq!(
         checked(&image, &file, &[("min.compaction.lag.ms", "8"), ("max.compaction.lag.ms", "7")]),
-        refused(8, 7)
+        rejected(8, 7)
     );
     file.insert("log.cleaner.max.compaction.lag.ms".into(), "5".into());
-    assert_eq!(checked(&image, &file, &[("min.compaction.lag.ms", "6")]), refused(6, 5), "the controller's file");
+    assert_eq!(checked(&image, &file, &[("min.compaction.lag.ms", "6")]), rejected(6, 5), "the controller's file");
     set(&mut image, ConfigResource::cluster(), "log.cleaner.max.compaction.lag.ms", "6");
     assert_eq!(checked(&image, &file, &[("min.compaction.lag.ms", "6")]), Ok(()), "the cluster's before the file's");
     set(&mut image, ConfigResource::broker(BrokerId(1)), "log.cleaner.max.compaction.lag.ms", "1");

@@ -4,18 +4,18 @@ use bytes::{Bytes, BytesMut};
 use tokio::time::Instant;
 
 use crate::connection::byte_budget::{ByteBudget, Charge};
-use crate::dispatcher::HEADER_BYTES_MIN;
+use crate::dispatcher::MIN_HEADER_BYTES;
 use crate::stream::TLS_HANDSHAKE;
 
 /// Buffer size of an idle connection.
 const SMALLEST_READ: usize = 1 << 10;
 /// Buffer size of a busy connection until it knows the next frame's length.
-const LARGEST_FIRST_READ: usize = 16 << 10;
+const MAX_FIRST_READ_BYTES: usize = 16 << 10;
 /// Memory that is allocated at once for a frame if the sender has sent frames of half that length
 /// before.
-const LARGEST_TRUSTED: usize = 1 << 20;
+const MAX_TRUSTED_BYTES: usize = 1 << 20;
 /// Buffers up to this size are not charged to the budget.
-const FREE_BYTES: usize = LARGEST_FIRST_READ;
+const FREE_BYTES: usize = MAX_FIRST_READ_BYTES;
 /// A frame's deadline is renewed each time this many bytes of it have arrived.
 const PROGRESS_BYTES: usize = 512 << 10;
 /// Required speed while the budget is used up and other connections wait for it.
@@ -81,7 +81,7 @@ impl FrameReader {
         FrameReader {
             buffer: BytesMut::new(),
             charge,
-            min_frame: HEADER_BYTES_MIN,
+            min_frame: MIN_HEADER_BYTES,
             max_frame,
             proven: 0,
             pace: None,
@@ -147,15 +147,15 @@ impl FrameReader {
         let whole = self.announced().ok().flatten().map(|length| length + 4);
         let target = match whole {
             Some(whole) if received < whole => {
-                whole.min((received * 2).max((2 * self.proven).min(LARGEST_TRUSTED)).max(SMALLEST_READ))
+                whole.min((received * 2).max((2 * self.proven).min(MAX_TRUSTED_BYTES)).max(SMALLEST_READ))
             }
-            _ => received + self.proven.clamp(SMALLEST_READ, LARGEST_FIRST_READ),
+            _ => received + self.proven.clamp(SMALLEST_READ, MAX_FIRST_READ_BYTES),
         };
         if target > self.buffer.capacity() {
             if target > FREE_BYTES && !self.charge.try_resize(target) {
                 return false;
             }
-            if whole == Some(target) && received <= LARGEST_TRUSTED {
+            if whole == Some(target) && received <= MAX_TRUSTED_BYTES {
                 // `reserve` may double the buffer, and the log copies a batch that wastes that much.
                 let mut exact = BytesMut::with_capacity(target);
                 exact.extend_from_slice(&self.buffer);
@@ -307,21 +307,21 @@ mod tests {
     }
 
     #[test]
-    fn hostile_lengths_are_refused_by_name() {
+    fn hostile_lengths_are_rejected_by_name() {
         let budget = ByteBudget::new(1 << 20);
-        let refusal = |prefix: &[u8]| {
+        let rejection = |prefix: &[u8]| {
             let mut reader = FrameReader::new(&budget, 1000, false);
             feed(&mut reader, prefix);
             reader.next_frame().map(|frame| frame.is_some()).unwrap_err()
         };
-        assert_eq!(refusal(&[0xff; 4]), FrameError::TooLong { length: -1, limit: 1000 });
-        assert_eq!(refusal(&[0x80, 0, 0, 0]), FrameError::TooLong { length: i32::MIN, limit: 1000 });
-        assert_eq!(refusal(&1001i32.to_be_bytes()), FrameError::TooLong { length: 1001, limit: 1000 });
-        assert_eq!(refusal(&0i32.to_be_bytes()), FrameError::TooShort(0));
-        assert_eq!(refusal(&7i32.to_be_bytes()), FrameError::TooShort(7));
-        assert_eq!(refusal(b"PRI * HTTP/2.0"), FrameError::Http2Preface);
-        assert_eq!(refusal(&[22, 3, 1, 2]), FrameError::Tls);
-        assert!(matches!(refusal(b"GET / HTTP/1.1"), FrameError::TooLong { .. }));
+        assert_eq!(rejection(&[0xff; 4]), FrameError::TooLong { length: -1, limit: 1000 });
+        assert_eq!(rejection(&[0x80, 0, 0, 0]), FrameError::TooLong { length: i32::MIN, limit: 1000 });
+        assert_eq!(rejection(&1001i32.to_be_bytes()), FrameError::TooLong { length: 1001, limit: 1000 });
+        assert_eq!(rejection(&0i32.to_be_bytes()), FrameError::TooShort(0));
+        assert_eq!(rejection(&7i32.to_be_bytes()), FrameError::TooShort(7));
+        assert_eq!(rejection(b"PRI * HTTP/2.0"), FrameError::Http2Preface);
+        assert_eq!(rejection(&[22, 3, 1, 2]), FrameError::Tls);
+        assert!(matches!(rejection(b"GET / HTTP/1.1"), FrameError::TooLong { .. }));
     }
 
     #[test]

@@ -9,30 +9,30 @@ use tokio::time::{Instant, timeout};
 
 use crate::CloseReason;
 use crate::dispatcher::Peer;
-use crate::limits::pending_logins::PendingLogin;
+use crate::limits::pending_authentications::PendingAuthentication;
 use crate::metrics::{ListenerMetrics, OfPreviousProtocol};
 use crate::provisional::ProvisionalAuth;
 use crate::sasl::{Authenticator, SaslServer, Step};
 use crate::stream::Stream;
 
 /// How long a client has to read the refusal of its login.
-pub(crate) const REFUSAL_LINGER: Duration = Duration::from_secs(1);
+pub(crate) const REJECTION_LINGER: Duration = Duration::from_secs(1);
 
 /// Who the client of a connection is, and how far its login has come.
 pub(crate) struct Identity {
     caller: Caller,
     peer: Arc<Peer>,
     metrics: Arc<ListenerMetrics>,
-    login: Login,
+    auth: AuthState,
     /// Held until the client has logged in.
-    pending: Option<PendingLogin>,
+    pending: Option<PendingAuthentication>,
     previous: Option<OfPreviousProtocol>,
-    is_refusal_answered: bool,
+    is_rejection_sent: bool,
     /// Set if the client connected before the credentials and ACLs were current.
     pub(crate) provisional: Option<ProvisionalAuth>,
 }
 
-enum Login {
+enum AuthState {
     None,
     /// The client's first request after ApiVersions shows whether it logs in.
     Optional(Arc<SaslServer>),
@@ -47,21 +47,21 @@ impl Identity {
             caller,
             peer: peer.clone(),
             metrics,
-            login: Login::None,
+            auth: AuthState::None,
             pending: None,
             previous: None,
-            is_refusal_answered: false,
+            is_rejection_sent: false,
             provisional: None,
         }
     }
 
-    pub(crate) fn require_login(&mut self, server: Arc<SaslServer>, pending: Option<PendingLogin>) {
-        self.login = Login::Required(Box::new(Authenticator::new(server.clone(), self.peer.clone())), server);
+    pub(crate) fn require_authentication(&mut self, server: Arc<SaslServer>, pending: Option<PendingAuthentication>) {
+        self.auth = AuthState::Required(Box::new(Authenticator::new(server.clone(), self.peer.clone())), server);
         self.pending = pending;
     }
 
-    pub(crate) fn offer_login(&mut self, server: Arc<SaslServer>) {
-        self.login = Login::Optional(server);
+    pub(crate) fn offer_authentication(&mut self, server: Arc<SaslServer>) {
+        self.auth = AuthState::Optional(server);
     }
 
     /// Counts the connection as one that uses the listener's previous protocol.
@@ -70,9 +70,9 @@ impl Identity {
     }
 
     /// Notes that the client goes on without the login that was offered, if one was.
-    pub(crate) fn skip_optional_login(&mut self) {
-        if matches!(self.login, Login::Optional(_)) {
-            self.login = Login::None;
+    pub(crate) fn skip_optional_authentication(&mut self) {
+        if matches!(self.auth, AuthState::Optional(_)) {
+            self.auth = AuthState::None;
             self.uses_previous_protocol();
         }
     }
@@ -83,36 +83,36 @@ impl Identity {
 
     /// Whether the client has logged in, or does not have to.
     pub(crate) fn is_known(&self) -> bool {
-        !matches!(&self.login, Login::Required(authenticator, _) if authenticator.principal().is_none())
+        !matches!(&self.auth, AuthState::Required(authenticator, _) if authenticator.principal().is_none())
     }
 
     /// Minimum and maximum length of frames while the client is not known.
     pub(super) fn frame_limits(&self) -> Option<(usize, usize)> {
-        match &self.login {
-            Login::Required(authenticator, _) => authenticator.frame_limits(),
-            Login::None | Login::Optional(_) => None,
+        match &self.auth {
+            AuthState::Required(authenticator, _) => authenticator.frame_limits(),
+            AuthState::None | AuthState::Optional(_) => None,
         }
     }
 
     /// How long the connection stays open after a failed login.
     pub(super) fn failure_delay(&self) -> Duration {
-        match &self.login {
-            Login::Required(_, server) => server.failure_delay,
-            Login::None | Login::Optional(_) => Duration::ZERO,
+        match &self.auth {
+            AuthState::Required(_, server) => server.failure_delay,
+            AuthState::None | AuthState::Optional(_) => Duration::ZERO,
         }
     }
 
     /// After the answer that refuses a login, waits until the client closes or sends more.
     /// kafka-python drops an answer that it reads together with the connection's end.
-    pub(super) async fn linger_after_refusal(&mut self, stream: &mut Stream) {
-        if !self.is_refusal_answered {
+    pub(super) async fn linger_after_rejection(&mut self, stream: &mut Stream) {
+        if !self.is_rejection_sent {
             return;
         }
         if let Some(pending) = &self.pending {
             pending.set_silent(true);
         }
         // The connection is closed whatever the result is.
-        let _ = timeout(REFUSAL_LINGER, stream.read(&mut [0; 512])).await;
+        let _ = timeout(REJECTION_LINGER, stream.read(&mut [0; 512])).await;
     }
 
     /// Decides whether a frame belongs to the login.
@@ -133,30 +133,30 @@ impl Identity {
     }
 
     fn authenticate(&mut self, frame: Bytes) -> Result<Step, CloseReason> {
-        if let Login::Optional(server) = &self.login {
+        if let AuthState::Optional(server) = &self.auth {
             match api_key(&frame) {
                 Some(ApiKey::ApiVersions) => {}
-                Some(ApiKey::SaslHandshake) => self.require_login(server.clone(), None),
-                _ => self.skip_optional_login(),
+                Some(ApiKey::SaslHandshake) => self.require_authentication(server.clone(), None),
+                _ => self.skip_optional_authentication(),
             }
         }
-        let Login::Required(authenticator, _) = &mut self.login else { return Ok(Step::Serve(frame)) };
+        let AuthState::Required(authenticator, _) = &mut self.auth else { return Ok(Step::Serve(frame)) };
         if let Some(pending) = &self.pending {
             pending.set_silent(false);
         }
-        let logins_before = authenticator.logins();
-        let was_known = logins_before > 0;
+        let authentications_before = authenticator.authentications();
+        let was_known = authentications_before > 0;
         let step = authenticator.take(frame, Instant::now())?;
         let (accepted, failed) = match was_known {
             true => (&self.metrics.reauthentications, &self.metrics.failed_reauthentications),
-            false => (&self.metrics.logins, &self.metrics.failed_logins),
+            false => (&self.metrics.authentications, &self.metrics.failed_authentications),
         };
-        if authenticator.logins() > logins_before {
+        if authenticator.authentications() > authentications_before {
             accepted.add(1);
         }
-        if let Step::Refuse(answer, _) = &step {
+        if let Step::Reject(response, _) = &step {
             failed.add(1);
-            self.is_refusal_answered = answer.is_some();
+            self.is_rejection_sent = response.is_some();
         }
         if let Some(principal) = authenticator.principal().filter(|_| !was_known) {
             self.caller.principal = principal.clone();

@@ -24,11 +24,11 @@ use crate::connection::frame_reader::{FrameError, FrameReader};
 use crate::connection::identity::Identity;
 use crate::connection::output::Output;
 use crate::connection::pipeline::Pipeline;
-use crate::dispatcher::HEADER_BYTES_MIN;
+use crate::dispatcher::MIN_HEADER_BYTES;
 use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
-use crate::limits::pending_logins::Overdue;
+use crate::limits::pending_authentications::Overdue;
 use crate::metrics::NetworkMetrics;
 use crate::panics::contain;
 use crate::sasl::Step;
@@ -47,7 +47,7 @@ const SPENT_CHECK: Duration = Duration::from_secs(1);
 /// Time for a connection in a reserved place to begin HTTP/2, which only brokers do.
 const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
 /// Longest first request of a broker that uses Kafka's protocol.
-const FIRST_OF_BROKER_BYTES_MAX: usize = 4 << 10;
+const MAX_FIRST_OF_BROKER_BYTES: usize = 4 << 10;
 /// Rounds in one poll before the thread's other connections continue.
 const MAX_ROUNDS: usize = 16;
 
@@ -198,7 +198,7 @@ impl Connection {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
         self.shared.responses.stalled_connections.add(u64::from(matches!(end, End::Stalled)));
         self.socket.put_back(self.reader.into_rest());
-        Box::pin(self.identity.linger_after_refusal(&mut self.socket)).await;
+        Box::pin(self.identity.linger_after_rejection(&mut self.socket)).await;
         (end, self.socket, self.identity)
     }
 
@@ -219,11 +219,11 @@ impl Connection {
     fn round(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         let mut progress = self.take_frames();
         // Reading may find the end of the connection, after which no frame is taken any more.
-        let took_all_frames = self.has_room();
+        let took_all_frames = self.has_space();
         progress |= self.pipeline.poll(cx, MAX_UNWRITTEN_BYTES.saturating_sub(self.output.len()));
-        while let Some(answered) = self.pipeline.pop_complete() {
+        while let Some(responded) = self.pipeline.pop_complete() {
             progress = true;
-            match answered {
+            match responded {
                 Ok(Reply { frame: Some(frame), .. }) if !self.is_deaf() => self.output.push(frame),
                 Ok(_) => {}
                 Err(close) => {
@@ -262,7 +262,7 @@ impl Connection {
         self.output.clear();
     }
 
-    fn has_room(&self) -> bool {
+    fn has_space(&self) -> bool {
         self.ending.is_none()
             && self.pipeline.muted_until().is_none()
             && (self.pipeline.is_empty() || self.dispatcher.may_read_ahead())
@@ -274,7 +274,7 @@ impl Connection {
 
     fn take_frames(&mut self) -> bool {
         let mut taken = false;
-        while self.has_room() {
+        while self.has_space() {
             let (frame, charge) = match self.reader.next_frame() {
                 Ok(Some(received)) => received,
                 Ok(None) => break,
@@ -316,18 +316,18 @@ impl Connection {
             Step::Serve(frame) => {
                 let request = match self.identity.is_known() {
                     true => self.dispatcher.dispatch(frame, self.identity.caller())?,
-                    false => self.dispatcher.dispatch_before_login(frame, self.identity.caller())?,
+                    false => self.dispatcher.dispatch_before_authentication(frame, self.identity.caller())?,
                 };
                 self.pipeline.push(request, charge);
                 return Ok(());
             }
-            Step::Answer(answer) => self.pipeline.push(Dispatched::answered(answer), charge),
+            Step::ResponseFuture(response) => self.pipeline.push(Dispatched::responded(response), charge),
             // Clients try again as soon as they have the answer, so it is the answer that waits.
-            Step::Refuse(Some(answer), close) => {
-                self.pipeline.push(Dispatched::answered(answer).after(self.identity.failure_delay()), charge);
+            Step::Reject(Some(response), close) => {
+                self.pipeline.push(Dispatched::responded(response).after(self.identity.failure_delay()), charge);
                 self.pipeline.push(Dispatched::closes(close), self.shared.budget.charge());
             }
-            Step::Refuse(None, close) => {
+            Step::Reject(None, close) => {
                 self.pipeline.push(Dispatched::closes(close).after(self.identity.failure_delay()), charge);
             }
         }
@@ -342,8 +342,8 @@ impl Connection {
     fn limit_frames(&mut self) {
         let limits = self.identity.frame_limits();
         let is_proven = !self.admission.brokers_only || self.is_from_broker;
-        let usual_max = if is_proven { self.shared.config.socket_request_max_bytes } else { FIRST_OF_BROKER_BYTES_MAX };
-        let (min, max) = limits.unwrap_or((HEADER_BYTES_MIN, usual_max));
+        let usual_max = if is_proven { self.shared.config.socket_request_max_bytes } else { MAX_FIRST_OF_BROKER_BYTES };
+        let (min, max) = limits.unwrap_or((MIN_HEADER_BYTES, usual_max));
         self.reader.set_limits(min, max);
     }
 
@@ -362,7 +362,7 @@ impl Connection {
     }
 
     fn read(&mut self, cx: &mut Context<'_>, took_all_frames: bool) -> bool {
-        if !took_all_frames || !self.has_room() || !self.reserve(cx) {
+        if !took_all_frames || !self.has_space() || !self.reserve(cx) {
             self.paused.get_or_insert_with(Instant::now);
             return false;
         }

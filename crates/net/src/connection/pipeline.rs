@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use crate::CloseReason;
 use crate::connection::byte_budget::Charge;
-use crate::dispatcher::{Answer, Dispatched, Reply};
+use crate::dispatcher::{Dispatched, Reply, ResponseFuture};
 
 /// The requests of one connection, from recognized to answered, in the order they came.
 ///
@@ -23,7 +23,7 @@ pub(crate) struct Pipeline {
 
 enum Slot {
     Waiting { request: Dispatched, charge: Charge },
-    Running { answer: Answer, overlaps: bool, _charge: Charge },
+    Running { response: ResponseFuture, overlaps: bool, _charge: Charge },
     Complete { reply: Result<Reply, CloseReason> },
 }
 
@@ -115,10 +115,10 @@ impl Slot {
         if let Slot::Waiting { .. } = self
             && let Slot::Waiting { request, charge } = std::mem::replace(self, Slot::EMPTY)
         {
-            *self = Slot::Running { answer: request.answer, overlaps: request.overlaps, _charge: charge };
+            *self = Slot::Running { response: request.response, overlaps: request.overlaps, _charge: charge };
         }
-        let Slot::Running { answer, .. } = self else { return false };
-        match answer.as_mut().poll(cx) {
+        let Slot::Running { response, .. } = self else { return false };
+        match response.as_mut().poll(cx) {
             Poll::Pending => false,
             Poll::Ready(reply) => {
                 *self = Slot::Complete { reply };

@@ -37,7 +37,7 @@ pub struct HttpLimits {
     pub connect_timeout: Duration,
     /// For the request and the complete response together.
     pub read_timeout: Duration,
-    pub answer_bytes: usize,
+    pub response_bytes: usize,
 }
 
 /// Why a request got no response.
@@ -102,7 +102,7 @@ impl HttpClient {
             let request = self.client(connected.clone())?.request(method, url).body(body.unwrap_or_default());
             let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
             // reqwest's own timeouts cannot start when the connection is established.
-            let HttpLimits { connect_timeout, read_timeout, answer_bytes } = self.limits;
+            let HttpLimits { connect_timeout, read_timeout, response_bytes } = self.limits;
             let timed_out = async {
                 if timeout(connect_timeout, connected.notified()).await.is_err() {
                     return format!("no connection within {} ms", connect_timeout.as_millis());
@@ -111,7 +111,7 @@ impl HttpClient {
                 format!("no response within {} ms", read_timeout.as_millis())
             };
             tokio::select! {
-                response = exchange(request, answer_bytes) => response,
+                response = exchange(request, response_bytes) => response,
                 text = timed_out => Err(HttpError { text, is_final: false }),
             }
         })
@@ -208,7 +208,7 @@ mod tests {
             socket.write_all(response.as_bytes()).await?;
             socket.read_to_end(&mut Vec::new()).await
         });
-        let limits = HttpLimits { connect_timeout: LONG, read_timeout, answer_bytes: 2 };
+        let limits = HttpLimits { connect_timeout: LONG, read_timeout, response_bytes: 2 };
         let sent = HttpClient::new(&url, "test", |_| None, limits)?.send("/a", &[], None).await;
         sent.map(|(status, body)| (status.as_u16(), body)).map_err(|error| error.text)
     }

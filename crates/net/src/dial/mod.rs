@@ -1,8 +1,8 @@
 //! Opens connections to other nodes.
 
+mod auth;
 mod dialer;
 mod http;
-mod login;
 mod provider;
 mod tokens;
 
@@ -18,9 +18,9 @@ use tokio::time::timeout;
 use tonic::transport::{Endpoint, Uri};
 use tower::{Service, service_fn};
 
+pub use self::auth::SaslCredentials;
 use self::dialer::DIALER;
 pub use self::http::{HttpClient, HttpError, HttpLimits};
-pub use self::login::Login;
 pub(crate) use self::provider::ProviderError;
 pub use self::provider::{Provider, ProviderTimeouts};
 pub use self::tokens::TokenSource;
@@ -31,7 +31,7 @@ use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
 /// How long the handshake and the login of a gRPC connection may take together.
-const LOGIN_TIMEOUT: Duration = Duration::from_secs(4);
+const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// For gRPC connections, which are also opened by the threads of Raft and of heartbeats.
 static HANDSHAKES: HandshakeThreads = HandshakeThreads::for_dialling();
@@ -41,17 +41,17 @@ static HANDSHAKES: HandshakeThreads = HandshakeThreads::for_dialling();
 pub enum Security {
     Plaintext,
     Ssl(Arc<ClientTls>),
-    SaslPlaintext(Login),
-    SaslSsl(Arc<ClientTls>, Login),
+    SaslPlaintext(SaslCredentials),
+    SaslSsl(Arc<ClientTls>, SaslCredentials),
 }
 
 impl Security {
-    pub fn new(tls: Option<Arc<ClientTls>>, login: Option<Login>) -> Security {
-        match (tls, login) {
+    pub fn new(tls: Option<Arc<ClientTls>>, auth: Option<SaslCredentials>) -> Security {
+        match (tls, auth) {
             (None, None) => Security::Plaintext,
             (Some(tls), None) => Security::Ssl(tls),
-            (None, Some(login)) => Security::SaslPlaintext(login),
-            (Some(tls), Some(login)) => Security::SaslSsl(tls, login),
+            (None, Some(auth)) => Security::SaslPlaintext(auth),
+            (Some(tls), Some(auth)) => Security::SaslSsl(tls, auth),
         }
     }
 
@@ -62,9 +62,9 @@ impl Security {
         }
     }
 
-    pub fn login(&self) -> Option<&Login> {
+    pub fn auth(&self) -> Option<&SaslCredentials> {
         match self {
-            Security::SaslPlaintext(login) | Security::SaslSsl(_, login) => Some(login),
+            Security::SaslPlaintext(auth) | Security::SaslSsl(_, auth) => Some(auth),
             Security::Plaintext | Security::Ssl(_) => None,
         }
     }
@@ -74,8 +74,8 @@ impl Security {
         if let Some(tls) = self.tls() {
             stream = stream.connect_tls(tls, host).await.inspect_err(log)?;
         }
-        match self.login() {
-            Some(login) => Box::pin(login::log_in(stream, login)).await.inspect_err(log),
+        match self.auth() {
+            Some(auth) => Box::pin(auth::authenticate(stream, auth)).await.inspect_err(log),
             None => Ok(stream),
         }
     }
@@ -121,7 +121,7 @@ pub fn connector(
                 let establishing = HANDSHAKES.run(async move { security.establish(stream, &host, port).await });
                 let late =
                     |_| io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake or SASL authentication timed out");
-                stream = timeout(LOGIN_TIMEOUT, establishing).await.map_err(late)??;
+                stream = timeout(AUTHENTICATION_TIMEOUT, establishing).await.map_err(late)??;
             }
             Ok(TokioIo::new(Liveness::new(stream, silence_limit)))
         })

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use super::http::{HttpClient, HttpLimits, NO_URL};
 use crate::runtime::{block_on, current_thread};
 
-const ANSWER_BYTES_MAX: usize = 1 << 20;
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
 /// An endpoint of an OAuth provider.
 #[derive(Clone)]
@@ -68,7 +68,7 @@ impl Provider {
             return Ok(Provider { location: Location::File(path.replace("%20", " ").into()), timeouts });
         }
         let ProviderTimeouts { connect_timeout, read_timeout, .. } = timeouts;
-        let limits = HttpLimits { connect_timeout, read_timeout, answer_bytes: ANSWER_BYTES_MAX };
+        let limits = HttpLimits { connect_timeout, read_timeout, response_bytes: MAX_RESPONSE_BYTES };
         match HttpClient::new(url, "OAuth provider", ssl, limits) {
             Ok(client) => Ok(Provider { location: Location::Web(client), timeouts }),
             Err(why) if why == NO_URL => Err("expected a URL that begins with https://, http:// or file:".to_owned()),
@@ -104,9 +104,9 @@ impl Provider {
             headers.push(("authorization", request.authorization.as_str()));
             headers.push(("content-type", "application/x-www-form-urlencoded"));
         }
-        let answer = client.send("", &headers, request.map(|request| request.form.clone().into())).await;
+        let response = client.send("", &headers, request.map(|request| request.form.clone().into())).await;
         let (status, body) =
-            answer.map_err(|error| ProviderError { is_final: error.is_final, ..self.unusable(&error) })?;
+            response.map_err(|error| ProviderError { is_final: error.is_final, ..self.unusable(&error) })?;
         if status.is_success() {
             return Ok(body);
         }

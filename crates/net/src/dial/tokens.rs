@@ -18,7 +18,7 @@ const WAIT_IF_VALID: Duration = Duration::from_secs(1);
 /// The least time between two requests. Nodes dial many times a second while a peer is down.
 const REQUEST_PAUSE: Duration = Duration::from_secs(1);
 /// How long a token is kept at least, although a server has refused it.
-const KEPT_IF_REFUSED: Duration = Duration::from_secs(10);
+const KEPT_IF_REJECTED: Duration = Duration::from_secs(10);
 
 /// Where a client's tokens come from.
 pub struct TokenSource {
@@ -60,7 +60,7 @@ impl Tokens {
     /// A server has refused the token, perhaps because the provider has withdrawn its key.
     pub fn replace_soon(&self) {
         if let Some(held) = self.held.lock().as_mut() {
-            held.kept_for = held.kept_for.min(KEPT_IF_REFUSED);
+            held.kept_for = held.kept_for.min(KEPT_IF_REJECTED);
         }
     }
 
@@ -95,9 +95,9 @@ impl Tokens {
 
     async fn request(&self) -> Result<AccessToken, ProviderError> {
         let TokenSource { provider, request, subject_claim } = &self.source;
-        let answer = provider.ask(request.as_ref()).await?;
-        let read = if request.is_some() { AccessToken::in_answer } else { AccessToken::in_file };
-        let token = read(&answer, subject_claim, wall_time()).map_err(|why| provider.unusable(why))?;
+        let response = provider.ask(request.as_ref()).await?;
+        let read = if request.is_some() { AccessToken::in_response } else { AccessToken::in_file };
+        let token = read(&response, subject_claim, wall_time()).map_err(|why| provider.unusable(why))?;
         let kept_for = time_until(token.expires).mul_f64(REPLACED_AFTER);
         *self.held.lock() = Some(Held { token: token.clone(), since: Instant::now(), kept_for });
         Ok(token)

@@ -27,12 +27,12 @@ use crate::stream::Stream;
 pub struct Exchange {
     stream: Stream,
     encoder: Encoder,
-    answer_bytes_max: usize,
+    response_bytes_max: usize,
 }
 
 impl Exchange {
-    pub fn new(stream: Stream, client_id: Option<Str>, answer_bytes_max: usize) -> Exchange {
-        Exchange { stream, encoder: Encoder::new(client_id), answer_bytes_max }
+    pub fn new(stream: Stream, client_id: Option<Str>, response_bytes_max: usize) -> Exchange {
+        Exchange { stream, encoder: Encoder::new(client_id), response_bytes_max }
     }
 
     /// Sends a request and waits for its answer.
@@ -55,11 +55,11 @@ impl Exchange {
             write_frame(&mut self.stream, frame).await?;
             // Most answers are small, and what is decoded from one keeps its buffer.
             let mut buffer = BytesMut::with_capacity(512);
-            let answer = read_frame(&mut self.stream, &mut buffer, self.answer_bytes_max).await?;
+            let response = read_frame(&mut self.stream, &mut buffer, self.response_bytes_max).await?;
             if !buffer.is_empty() {
                 return Err(ExchangeError::invalid("a response without a request"));
             }
-            correlate(answer, correlation_id)
+            correlate(response, correlation_id)
         })
     }
 
@@ -88,8 +88,8 @@ impl ServedVersions {
     /// The version of ApiVersions that every server answers, without flexible fields.
     pub const REQUEST_VERSION: i16 = 2;
 
-    pub fn new(answer: &ApiVersionsResponse) -> ServedVersions {
-        ServedVersions(answer.api_keys.iter().map(|api| (api.api_key, api.min_version..=api.max_version)).collect())
+    pub fn new(response: &ApiVersionsResponse) -> ServedVersions {
+        ServedVersions(response.api_keys.iter().map(|api| (api.api_key, api.min_version..=api.max_version)).collect())
     }
 
     pub fn of(&self, api: ApiKey) -> Option<&RangeInclusive<i16>> {

@@ -38,14 +38,14 @@ struct Outgoing {
 
 impl PipelinedExchange {
     /// Starts the tasks on the caller's runtime.
-    pub fn start(stream: Stream, client_id: Option<Str>, answer_bytes_max: usize) -> PipelinedExchange {
-        PipelinedExchange::start_renewing(stream, client_id, answer_bytes_max, NoSession)
+    pub fn start(stream: Stream, client_id: Option<Str>, response_bytes_max: usize) -> PipelinedExchange {
+        PipelinedExchange::start_renewing(stream, client_id, response_bytes_max, NoSession)
     }
 
     pub(crate) fn start_renewing(
         stream: Stream,
         client_id: Option<Str>,
-        answer_bytes_max: usize,
+        response_bytes_max: usize,
         renewal: impl Renewal,
     ) -> PipelinedExchange {
         let (reader, writer) = stream.into_split();
@@ -54,7 +54,7 @@ impl PipelinedExchange {
         let sender = Sender { socket: writer, expected, encoder: Encoder::new(client_id.clone()) };
         let writing = tokio::spawn(boxed(sender.write_all(to_write, renewal)));
         let failure = Arc::default();
-        let reading = tokio::spawn(boxed(read_all(reader, to_read, answer_bytes_max, Arc::clone(&failure))));
+        let reading = tokio::spawn(boxed(read_all(reader, to_read, response_bytes_max, Arc::clone(&failure))));
         PipelinedExchange { encoder: Encoder::new(client_id), outgoing, tasks: [writing, reading], failure }
     }
 
@@ -84,11 +84,11 @@ impl PipelinedExchange {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<Bytes, ExchangeError>> {
         Box::pin(async move {
-            let (reply, answer) = oneshot::channel();
+            let (reply, response) = oneshot::channel();
             let exchange = async {
                 let correlation_id = self.send(key, request, version, Some(reply)).await?;
                 let frame =
-                    answer.await.map_err(|_| self.failure_or("the peer closed the connection before responding"))?;
+                    response.await.map_err(|_| self.failure_or("the peer closed the connection before responding"))?;
                 correlate(frame, correlation_id).inspect_err(|_| self.close())
             };
             tokio::time::timeout(timeout, exchange).await.unwrap_or_else(|_| {
@@ -100,7 +100,7 @@ impl PipelinedExchange {
     }
 
     /// Sends a request that the server does not answer (Produce with acks=0).
-    pub async fn send_unanswered<R: Request>(&self, request: &R, version: i16) -> Result<(), ExchangeError> {
+    pub async fn send_without_response<R: Request>(&self, request: &R, version: i16) -> Result<(), ExchangeError> {
         self.send(R::KEY, request, version, None).await.map(|_| ())
     }
 
@@ -166,9 +166,9 @@ impl<W: AsyncWrite + Unpin + Send> Sender<W> {
 impl<W: AsyncWrite + Unpin + Send> Ask for Sender<W> {
     async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
         let (correlation_id, frame) = self.encoder.encode(R::KEY, request, version)?;
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.write(Outgoing { frame, reply: Some(reply) }).await?;
-        decode::<R>(correlate(answer.await.map_err(|_| io::Error::other("closed"))?, correlation_id), version)
+        decode::<R>(correlate(response.await.map_err(|_| io::Error::other("closed"))?, correlation_id), version)
     }
 }
 
@@ -177,12 +177,12 @@ impl<W: AsyncWrite + Unpin + Send> Ask for Sender<W> {
 async fn read_all(
     mut socket: impl AsyncRead + Unpin,
     mut expected: mpsc::Receiver<oneshot::Sender<Bytes>>,
-    answer_bytes_max: usize,
+    response_bytes_max: usize,
     failure: Arc<OnceLock<io::Error>>,
 ) {
     let mut buffer = BytesMut::new();
     loop {
-        let frame = match read_frame(&mut socket, &mut buffer, answer_bytes_max).await {
+        let frame = match read_frame(&mut socket, &mut buffer, response_bytes_max).await {
             Ok(frame) => frame,
             Err(error) => {
                 if matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::PermissionDenied) {

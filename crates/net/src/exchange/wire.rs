@@ -11,7 +11,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use crate::stream::TLS_ALERT;
 
 /// Shorter requests are copied into one segment. A longer one is mostly one chunk of records.
-const COPIED_BYTES_MAX: usize = 16 << 10;
+const MAX_COPIED_BYTES: usize = 16 << 10;
 /// The least free space for a read.
 const READ_BYTES: usize = 16 << 10;
 
@@ -81,7 +81,7 @@ pub(super) fn decode<R: Request>(
 }
 
 pub(super) async fn write_frame(socket: &mut (impl AsyncWrite + Unpin), frame: Frame) -> io::Result<()> {
-    if frame.len() < COPIED_BYTES_MAX {
+    if frame.len() < MAX_COPIED_BYTES {
         socket.write_all(&frame.into_contiguous()).await?;
     } else {
         for chunk in frame.into_chunks() {

@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_known_address_has_room_for_a_cluster_and_leaves_room_to_the_others() {
+    fn a_known_address_has_space_for_a_cluster_and_leaves_space_to_the_others() {
         let limiter = limiter_of(32);
         limiter.know([address(100), address(101)]);
         let first = take_all(&limiter, address(100));
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn refused_connections_are_not_counted() {
+    fn rejected_connections_are_not_counted() {
         let limiter = limiter_of(4);
         let taken: Vec<ControllerPermit> = (1..=3).filter_map(|last| limiter.admit(address(last))).collect();
         assert_eq!(taken.len(), 3);

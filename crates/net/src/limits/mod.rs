@@ -3,7 +3,7 @@
 pub(crate) mod controller;
 pub(crate) mod creation_rate;
 pub(crate) mod held;
-pub(crate) mod pending_logins;
+pub(crate) mod pending_authentications;
 mod per_address;
 mod semaphore;
 
@@ -21,10 +21,10 @@ use crate::{LimitsOfListener, NetworkConfig};
 
 /// Places reserved for brokers that one address may use; at most half of them. Any client can use
 /// one until its first bytes show that it is no broker.
-const BROKERS_ROOM_PER_IP: usize = 32;
+const RESERVED_FOR_BROKERS_PER_IP: usize = 32;
 /// Logins that a listener allows at a time even if it is full, so that a few slow ones do not delay
 /// the brokers.
-const PENDING_LOGINS_MIN: usize = 64;
+const MIN_PENDING_AUTHENTICATIONS: usize = 64;
 
 /// Limits on the number of connections: of all listeners together (`max.connections`), of each
 /// listener, and from one address on any listener (`max.connections.per.ip`). Brokers always find
@@ -35,7 +35,7 @@ pub(crate) struct ConnectionLimits {
     brokers_per_ip: usize,
     per_ip: RwLock<PerIp>,
     all: PerAddress,
-    in_brokers_room: PerAddress,
+    in_reserved_slot: PerAddress,
     pub(crate) held: HeldConnections,
     /// By name in lower case.
     listeners: Mutex<HashMap<String, Arc<ListenerLimiter>>>,
@@ -98,11 +98,11 @@ impl ConnectionLimits {
         ConnectionLimits {
             listeners: Mutex::new(listeners.collect()),
             clients: ResizableSemaphore::new(config.max_connections),
-            brokers: ResizableSemaphore::new(config.brokers_room),
-            brokers_per_ip: BROKERS_ROOM_PER_IP.min(config.brokers_room.div_ceil(2)),
+            brokers: ResizableSemaphore::new(config.reserved_for_brokers),
+            brokers_per_ip: RESERVED_FOR_BROKERS_PER_IP.min(config.reserved_for_brokers.div_ceil(2)),
             per_ip: RwLock::new(PerIp::of(config)),
             all: PerAddress::default(),
-            in_brokers_room: PerAddress::default(),
+            in_reserved_slot: PerAddress::default(),
             held: HeldConnections::new(config.max_connections),
         }
     }
@@ -135,8 +135,8 @@ impl ConnectionLimits {
 
     /// How many connections of a listener may be without a login: half as many as there are free
     /// places. Otherwise they could use up `max.connections` before any of them has to make room.
-    pub(crate) fn pending_logins_max(&self, listener: &ListenerLimiter) -> usize {
-        (listener.permits.available().min(self.clients.available()) / 2).max(PENDING_LOGINS_MIN)
+    pub(crate) fn pending_authentications_max(&self, listener: &ListenerLimiter) -> usize {
+        (listener.permits.available().min(self.clients.available()) / 2).max(MIN_PENDING_AUTHENTICATIONS)
     }
 
     /// Waits until a listener may serve another connection. The inter-broker listener
@@ -174,16 +174,16 @@ impl ConnectionLimits {
             }
             return self.admit_broker(address);
         }
-        self.in_brokers_room(address, permit)
+        self.in_reserved_slot(address, permit)
     }
 
     /// Takes one of the places reserved for brokers, if one is free.
     pub(crate) fn admit_broker(&self, address: IpAddr) -> Option<ConnectionPermit> {
-        self.in_brokers_room(address, AcceptPermit { slots: (self.brokers.try_take()?, None), for_brokers: true })
+        self.in_reserved_slot(address, AcceptPermit { slots: (self.brokers.try_take()?, None), for_brokers: true })
     }
 
-    fn in_brokers_room(&self, address: IpAddr, permit: AcceptPermit) -> Option<ConnectionPermit> {
-        let of_brokers = self.in_brokers_room.count(address, self.brokers_per_ip)?;
+    fn in_reserved_slot(&self, address: IpAddr, permit: AcceptPermit) -> Option<ConnectionPermit> {
+        let of_brokers = self.in_reserved_slot.count(address, self.brokers_per_ip)?;
         let of_address = self.all.count(address, usize::MAX)?;
         Some(ConnectionPermit { _counted: Box::new((permit.slots, of_address, of_brokers)), is_for_brokers: true })
     }
@@ -194,8 +194,8 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn where_files_are_few_one_address_has_half_of_the_brokers_room() {
-        let config = NetworkConfig { max_connections: 1, brokers_room: 4, ..NetworkConfig::default() };
+    async fn where_files_are_few_one_address_has_half_of_the_brokers_space() {
+        let config = NetworkConfig { max_connections: 1, reserved_for_brokers: 4, ..NetworkConfig::default() };
         let limits = ConnectionLimits::new(&config);
         let (listener, mut places) = (limits.of_listener("A"), Vec::new());
         for (last, admitted) in [(1, true), (1, true), (1, true), (1, false), (2, true), (2, true)] {

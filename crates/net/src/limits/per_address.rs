@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn closed_and_refused_connections_leave_no_entry() {
+    fn closed_and_rejected_connections_leave_no_entry() {
         let per_address = PerAddress::default();
         drop(per_address.count("192.0.2.1".parse().unwrap(), 1));
         assert!(per_address.count("192.0.2.2".parse().unwrap(), 0).is_none());

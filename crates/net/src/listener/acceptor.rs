@@ -29,7 +29,7 @@ pub(super) trait Protocol: Send {
     const KEEP_ALIVE: Option<TcpKeepalive>;
 
     /// Applies the limits. Further clients wait in the socket's queue while this waits.
-    fn admit(&mut self, address: IpAddr) -> impl Future<Output = Result<Self::Permit, Refusal>> + Send;
+    fn admit(&mut self, address: IpAddr) -> impl Future<Output = Result<Self::Permit, Rejection>> + Send;
 
     /// Passes a connection to the task or thread that serves it. `Break` ends the listener.
     ///
@@ -48,9 +48,9 @@ pub(super) enum Retry {
 }
 
 /// How a connection beyond the limits is closed.
-pub(super) struct Refusal {
+pub(super) struct Rejection {
     /// Sent before the connection is closed.
-    pub answer: &'static [u8],
+    pub response: &'static [u8],
     /// Takes the listener's name and the peer's address.
     pub log: fn(&str, SocketAddr),
 }
@@ -80,8 +80,8 @@ impl Acceptor {
             let (socket, address) = self.accept(&P::RETRY, &mut spare).await;
             let permit = match protocol.admit(address.ip()).await {
                 Ok(permit) => permit,
-                Err(refusal) => {
-                    self.refuse(socket, address, &refusal);
+                Err(rejection) => {
+                    self.reject(socket, address, &rejection);
                     continue;
                 }
             };
@@ -124,12 +124,12 @@ impl Acceptor {
         }
     }
 
-    fn refuse(&mut self, socket: TcpStream, address: SocketAddr, refusal: &Refusal) {
+    fn reject(&mut self, socket: TcpStream, address: SocketAddr, rejection: &Rejection) {
         if self.log_limiter.admit(monotonic_time()).is_some() {
-            (refusal.log)(&self.name, address);
+            (rejection.log)(&self.name, address);
         }
         // A new socket has room for the answer, so this does not wait.
-        if let Err(error) = socket.into_std().and_then(|mut socket| socket.write_all(refusal.answer)) {
+        if let Err(error) = socket.into_std().and_then(|mut socket| socket.write_all(rejection.response)) {
             tracing::debug!(%address, "a rejected connection had ended already: {error}");
         }
     }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use socket2::TcpKeepalive;
 
-use super::acceptor::{Protocol, Refusal, Retry};
+use super::acceptor::{Protocol, Rejection, Retry};
 use crate::dispatcher::Peer;
 use crate::limits::ConnectionPermit;
 use crate::limits::held::Hold;
@@ -21,8 +21,8 @@ use crate::runtime::boxed;
 use crate::stream::Stream;
 use crate::threads::NetworkThreads;
 
-const TOO_FAST: Refusal = Refusal {
-    answer: &[],
+const TOO_FAST: Rejection = Rejection {
+    response: &[],
     log: |listener, address| tracing::info!(%address, %listener, "rejected: connection_creation_rate is exceeded"),
 };
 
@@ -45,7 +45,7 @@ impl<P: Protocol<Permit = ConnectionPermit> + Clone + 'static> Protocol for Addr
     const RETRY: Retry = P::RETRY;
     const KEEP_ALIVE: Option<TcpKeepalive> = P::KEEP_ALIVE;
 
-    async fn admit(&mut self, address: IpAddr) -> Result<Arrival, Refusal> {
+    async fn admit(&mut self, address: IpAddr) -> Result<Arrival, Rejection> {
         let Err(pause) = self.threads.dispatcher().admit(address) else {
             return self.inner.admit(address).await.map(Arrival::Admitted);
         };
@@ -81,10 +81,10 @@ impl<P: Protocol<Permit = ConnectionPermit>> AddressRate<P> {
         }
     }
 
-    fn admit_if_broker(&self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
+    fn admit_if_broker(&self, address: IpAddr) -> Result<ConnectionPermit, Rejection> {
         let permit = self.with_brokers.then(|| self.threads.limits().admit_broker(address)).flatten();
         permit.ok_or_else(|| {
-            self.metrics.refused.add(1);
+            self.metrics.rejected.add(1);
             TOO_FAST
         })
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use socket2::TcpKeepalive;
 
-use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
+use super::acceptor::{Acceptor, Protocol, Rejection, Retry};
 use super::address_rate::AddressRate;
 use crate::connection::grpc::GrpcService;
 use crate::dispatcher::Peer;
@@ -18,8 +18,8 @@ use crate::stream::Stream;
 use crate::threads::NetworkThreads;
 use crate::threads::serve::{Http2, ListenerState};
 
-const TOO_MANY: Refusal = Refusal {
-    answer: &[],
+const TOO_MANY: Rejection = Rejection {
+    response: &[],
     log: |listener, address| tracing::info!(%address, %listener, "rejected: max.connections.per.ip is reached"),
 };
 
@@ -55,21 +55,22 @@ impl Protocol for BrokerProtocol {
         TcpKeepalive::new().with_time(Duration::from_secs(60)).with_interval(Duration::from_secs(10)).with_retries(3),
     );
 
-    async fn admit(&mut self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
+    async fn admit(&mut self, address: IpAddr) -> Result<ConnectionPermit, Rejection> {
         let (limits, with_brokers) = (self.threads.limits(), self.listener.http2.is_some());
-        let (pending, handshakes) = (&self.listener.pending_logins, &self.listener.handshakes);
-        let (share, most) = (limits.pending_logins_max(&self.limiter), self.threads.config().max_pending_logins);
+        let (pending, handshakes) = (&self.listener.pending_authentications, &self.listener.handshakes);
+        let (share, most) =
+            (limits.pending_authentications_max(&self.limiter), self.threads.config().max_pending_authentications);
         if with_brokers {
-            pending.make_room_soon(share, handshakes).await;
+            pending.make_space_soon(share, handshakes).await;
         }
-        pending.make_room(if with_brokers { most } else { share.min(most) }, handshakes).await;
+        pending.make_space(if with_brokers { most } else { share.min(most) }, handshakes).await;
         // Taken after the accept, so that a listener without clients holds no place that another
         // could use.
         let permit = limits.accept_permit(&self.limiter, with_brokers).await;
         tokio::join!(self.threads.creation_rate().turn(), self.limiter.rate.turn());
         let place = permit.and_then(|permit| limits.admit(address, permit, with_brokers));
         if place.is_none() {
-            self.listener.metrics.refused.add(1);
+            self.listener.metrics.rejected.add(1);
         }
         place.ok_or(TOO_MANY)
     }

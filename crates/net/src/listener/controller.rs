@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 use tokio_stream::wrappers::UnboundedReceiverStream;
 
-use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
+use super::acceptor::{Acceptor, Protocol, Rejection, Retry};
 use super::controller_connection::GrpcConnection;
 use crate::dispatcher::Peer;
 use crate::limits::ConnectionPermit;
@@ -38,8 +38,8 @@ const GO_AWAY: &[u8; 26] =
 const REST_OF_FIRST_BYTES: Duration = Duration::from_millis(5);
 
 /// Without an answer, a node that connects to check on this controller would take it for dead.
-const TOO_MANY: Refusal = Refusal {
-    answer: GO_AWAY,
+const TOO_MANY: Rejection = Rejection {
+    response: GO_AWAY,
     log: |_, address| {
         tracing::warn!(
             target: "raftsman_controller::service::accept",
@@ -111,7 +111,7 @@ impl Protocol for ControllerProtocol {
     const KEEP_ALIVE: Option<TcpKeepalive> = Some(TcpKeepalive::new());
 
     /// Never waits, because connections of known nodes would wait behind the others.
-    async fn admit(&mut self, address: IpAddr) -> Result<ControllerPermit, Refusal> {
+    async fn admit(&mut self, address: IpAddr) -> Result<ControllerPermit, Rejection> {
         self.limiter.admit(address).ok_or(TOO_MANY)
     }
 

@@ -23,7 +23,7 @@ use tokio::task::AbortHandle;
 use tokio::time::timeout;
 use tower::util::MapRequest;
 
-use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
+use super::acceptor::{Acceptor, Protocol, Rejection, Retry};
 use crate::dispatcher::Peer;
 use crate::handshake_threads::HTTP_HANDSHAKES;
 use crate::log_rate::SharedLogLimiter;
@@ -72,7 +72,7 @@ impl Protocol for HttpProtocol {
     const RETRY: Retry = Retry::After(Duration::from_millis(100));
     const KEEP_ALIVE: Option<TcpKeepalive> = None;
 
-    async fn admit(&mut self, _: IpAddr) -> Result<(), Refusal> {
+    async fn admit(&mut self, _: IpAddr) -> Result<(), Rejection> {
         self.open.retain(|connection| !connection.is_finished());
         if self.open.len() >= self.limits.connections
             && let Some(oldest) = self.open.pop_front()
@@ -104,7 +104,7 @@ async fn serve_connection(
             stream.certified_user(&tls).map(|user| (stream, user))
         });
         let ended = timeout(limits.request_timeout, handshake).await?;
-        (stream, user) = ended.inspect_err(|error| log_refusal(&peer, error))?;
+        (stream, user) = ended.inspect_err(|error| log_rejection(&peer, error))?;
     }
     let caller = peer.caller(user.map_or_else(Principal::anonymous, |name| Principal::User(name.into())));
     let is_encrypted = IsEncrypted(tls.is_some());
@@ -121,7 +121,7 @@ async fn serve_connection(
     connection.await.map_err(io::Error::other)
 }
 
-fn log_refusal(peer: &Peer, error: &io::Error) {
+fn log_rejection(peer: &Peer, error: &io::Error) {
     static RATE: SharedLogLimiter = SharedLogLimiter::new(5);
     if error.kind() == io::ErrorKind::PermissionDenied && RATE.admit().is_some() {
         tracing::info!(client = %peer.address, listener = %peer.listener, "closed a connection: {error}");
@@ -130,8 +130,8 @@ fn log_refusal(peer: &Peer, error: &io::Error) {
 
 /// Answers an HTTP request whose handler panics with status 500.
 async fn contain_request(request: Request, next: Next) -> Response {
-    let answer = contain_future("an HTTP request", next.run(request)).await;
-    answer.unwrap_or_else(|panicked| (StatusCode::INTERNAL_SERVER_ERROR, format!("{panicked}\n")).into_response())
+    let response = contain_future("an HTTP request", next.run(request)).await;
+    response.unwrap_or_else(|panicked| (StatusCode::INTERNAL_SERVER_ERROR, format!("{panicked}\n")).into_response())
 }
 
 #[cfg(test)]
@@ -169,19 +169,19 @@ mod tests {
     async fn ask(address: SocketAddr, request: &str) -> String {
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(request.as_bytes()).await.unwrap();
-        let mut answer = Vec::new();
+        let mut response = Vec::new();
         // An error is expected: a server that closes before it has read the whole request resets
         // the connection.
-        let _read = stream.read_to_end(&mut answer).await;
-        String::from_utf8(answer).unwrap()
+        let _read = stream.read_to_end(&mut response).await;
+        String::from_utf8(response).unwrap()
     }
 
     const GOOD: &str = "GET /health HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n";
 
     #[tokio::test]
     async fn a_handler_knows_its_caller() {
-        let answer = ask(start(LIMITS).await, GOOD).await;
-        assert!(answer.ends_with("User:ANONYMOUS at 127.0.0.1 on TEST"), "{answer}");
+        let response = ask(start(LIMITS).await, GOOD).await;
+        assert!(response.ends_with("User:ANONYMOUS at 127.0.0.1 on TEST"), "{response}");
     }
 
     #[tokio::test]
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn requests_that_are_too_long_or_too_slow_are_refused() {
+    async fn requests_that_are_too_long_or_too_slow_are_rejected() {
         let address = start(HttpLimits { request_timeout: Duration::from_millis(500), ..LIMITS }).await;
         let long = format!("GET /health HTTP/1.1\r\nHost: n\r\nX: {}\r\n\r\n", "x".repeat(LIMITS.request_bytes));
         assert!(!ask(address, &long).await.starts_with("HTTP/1.1 200"));

@@ -8,9 +8,9 @@ use crate::log_rate::SharedLogLimiter;
 
 const TARGET: &str = "raftsman_audit::login";
 /// Untrusted clients cause failures at will, so only this many are logged in each period.
-const FAILURES_MAX: u32 = 100;
+const MAX_FAILURES: u32 = 100;
 /// Limit for a text that a client has chosen.
-const SHOWN_CHARACTERS_MAX: usize = 300;
+const MAX_SHOWN_CHARACTERS: usize = 300;
 
 /// Where and how a login is tried.
 #[derive(Clone, Copy)]
@@ -21,13 +21,13 @@ pub(super) struct Attempt<'a> {
 }
 
 /// Logs the logins of one listener.
-pub(super) struct LoginLog {
+pub(super) struct AuthenticationLog {
     failures: SharedLogLimiter,
 }
 
-impl LoginLog {
-    pub fn new() -> LoginLog {
-        LoginLog { failures: SharedLogLimiter::new(FAILURES_MAX) }
+impl AuthenticationLog {
+    pub fn new() -> AuthenticationLog {
+        AuthenticationLog { failures: SharedLogLimiter::new(MAX_FAILURES) }
     }
 
     pub fn accepted(&self, attempt: Attempt<'_>, identity: &Identity) {
@@ -58,5 +58,5 @@ impl LoginLog {
 }
 
 fn shortened(text: &str) -> &str {
-    text.char_indices().nth(SHOWN_CHARACTERS_MAX).map_or(text, |(end, _)| &text[..end])
+    text.char_indices().nth(MAX_SHOWN_CHARACTERS).map_or(text, |(end, _)| &text[..end])
 }

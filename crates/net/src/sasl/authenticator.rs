@@ -6,7 +6,7 @@ use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsR
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use raftsman_protocol::{ApiKey, Frame, Message, Reader, RequestHeader, Str, Writer, encode_response};
-use raftsman_sasl::{Identity, Mechanism, Refusal, ServerLogin, ServerStep};
+use raftsman_sasl::{Identity, Mechanism, Rejection, ServerAuthenticator, ServerStep};
 use raftsman_types::{ErrorCode, Principal};
 use tokio::time::Instant;
 
@@ -14,7 +14,7 @@ use super::audit::Attempt;
 use super::server::SaslServer;
 use crate::CloseReason;
 use crate::clock::time_until;
-use crate::dispatcher::HEADER_BYTES_MIN;
+use crate::dispatcher::MIN_HEADER_BYTES;
 use crate::dispatcher::Peer;
 
 /// The first version of SaslHandshake whose tokens follow as SaslAuthenticate requests. Those of
@@ -30,7 +30,7 @@ pub(crate) struct Authenticator {
     peer: Arc<Peer>,
     stage: Stage,
     session: Option<Session>,
-    logins: u64,
+    authentications: u64,
 }
 
 enum Stage {
@@ -40,13 +40,13 @@ enum Stage {
     Token {
         mechanism: Mechanism,
         is_bare: bool,
-        login: Progress,
+        auth: Progress,
     },
-    Refused,
+    Rejected,
 }
 
 enum Progress {
-    Running(ServerLogin),
+    Running(ServerAuthenticator),
     /// The client has been told this in a challenge, and has to acknowledge it.
     Failed(&'static str),
 }
@@ -63,9 +63,9 @@ struct Session {
 pub(crate) enum Step {
     /// Serve it as an ordinary request.
     Serve(Bytes),
-    Answer(Frame),
+    ResponseFuture(Frame),
     /// Close the connection after the answer, if there is one.
-    Refuse(Option<Frame>, CloseReason),
+    Reject(Option<Frame>, CloseReason),
 }
 
 /// The answer to a token, with the lifetime of the session that it begins. An error is the message
@@ -74,7 +74,7 @@ type Reply = Result<(Vec<u8>, Option<Duration>), String>;
 
 impl Authenticator {
     pub fn new(server: Arc<SaslServer>, peer: Arc<Peer>) -> Authenticator {
-        Authenticator { server, peer, stage: Stage::Begins, session: None, logins: 0 }
+        Authenticator { server, peer, stage: Stage::Begins, session: None, authentications: 0 }
     }
 
     /// The client's principal after authentication.
@@ -83,8 +83,8 @@ impl Authenticator {
     }
 
     /// The number of successful logins, re-authentications included.
-    pub fn logins(&self) -> u64 {
-        self.logins
+    pub fn authentications(&self) -> u64 {
+        self.authentications
     }
 
     /// Whether the client has authenticated with a delegation token.
@@ -94,7 +94,7 @@ impl Authenticator {
 
     /// Minimum and maximum length of frames from a client that is not authenticated.
     pub fn frame_limits(&self) -> Option<(usize, usize)> {
-        let shortest = if matches!(self.stage, Stage::Token { is_bare: true, .. }) { 0 } else { HEADER_BYTES_MIN };
+        let shortest = if matches!(self.stage, Stage::Token { is_bare: true, .. }) { 0 } else { MIN_HEADER_BYTES };
         self.session.is_none().then_some((shortest, self.server.max_receive_bytes))
     }
 
@@ -104,7 +104,7 @@ impl Authenticator {
     /// The frame is not a request, or not one that is allowed before authentication.
     pub fn take(&mut self, frame: Bytes, now: Instant) -> Result<Step, CloseReason> {
         let awaits_token = match self.stage {
-            Stage::Refused => return Err(CloseReason::because("a request after a failed authentication")),
+            Stage::Rejected => return Err(CloseReason::because("a request after a failed authentication")),
             Stage::Token { is_bare: true, .. } => return Ok(self.bare_token(&frame, now)),
             Stage::Token { is_bare: false, .. } => true,
             Stage::Begins => false,
@@ -137,10 +137,10 @@ impl Authenticator {
 
     fn late_api_versions(&mut self, frame: Bytes) -> Result<Step, CloseReason> {
         let (header, _): (_, ApiVersionsRequest) = decode(frame)?;
-        self.stage = Stage::Refused;
-        let answer = ApiVersionsResponse { error_code: ErrorCode::IllegalSaslState.code(), ..Default::default() };
-        let answer = encode(ApiKey::ApiVersions, &header, &answer)?;
-        Ok(Step::Refuse(Some(answer), CloseReason::because("ApiVersions during SASL authentication")))
+        self.stage = Stage::Rejected;
+        let response = ApiVersionsResponse { error_code: ErrorCode::IllegalSaslState.code(), ..Default::default() };
+        let response = encode(ApiKey::ApiVersions, &header, &response)?;
+        Ok(Step::Reject(Some(response), CloseReason::because("ApiVersions during SASL authentication")))
     }
 
     fn handshake(&mut self, frame: Bytes) -> Result<Step, CloseReason> {
@@ -149,23 +149,24 @@ impl Authenticator {
         let is_offered = |mechanism: &Mechanism| self.session.as_ref().is_none_or(|old| old.mechanism == *mechanism);
         let offered: Vec<Mechanism> = self.server.mechanisms().filter(is_offered).collect();
         let names = || offered.iter().map(|mechanism| mechanism.name());
-        let answer = |error: ErrorCode| {
+        let respond = |error: ErrorCode| {
             let mechanisms = names().map(Str::from).collect();
             encode(ApiKey::SaslHandshake, &header, &SaslHandshakeResponse { error_code: error.code(), mechanisms })
         };
         let chosen = Mechanism::from_name(&request.mechanism).filter(|chosen| offered.contains(chosen));
-        let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Refused), chosen) {
+        let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Rejected), chosen) {
             // A refusal would be final for the client. Without an answer it tries again.
             (Stage::Begins, Some(Mechanism::OauthBearer)) if self.server.awaits_keys() => {
-                return Ok(Step::Refuse(
+                return Ok(Step::Reject(
                     None,
                     CloseReason::because("the OAuth provider's signing keys (JWKS) are not loaded yet"),
                 ));
             }
             (Stage::Begins, Some(mechanism)) => {
                 let is_bare = header.api_version < TOKENS_AS_REQUESTS_FROM;
-                self.stage = Stage::Token { mechanism, is_bare, login: Progress::Running(ServerLogin::new(mechanism)) };
-                return answer(ErrorCode::None).map(Step::Answer);
+                self.stage =
+                    Stage::Token { mechanism, is_bare, auth: Progress::Running(ServerAuthenticator::new(mechanism)) };
+                return respond(ErrorCode::None).map(Step::ResponseFuture);
             }
             (Stage::Begins, None) => {
                 let names = names().collect::<Vec<_>>().join(" or ");
@@ -174,68 +175,69 @@ impl Authenticator {
             _ => (ErrorCode::IllegalSaslState, "a second SaslHandshake during authentication".to_owned()),
         };
         self.server.log.failed(self.attempt(&request.mechanism), None, &reason);
-        Ok(Step::Refuse(Some(answer(error)?), CloseReason::because(reason)))
+        Ok(Step::Reject(Some(respond(error)?), CloseReason::because(reason)))
     }
 
     fn token(&mut self, frame: Bytes, now: Instant) -> Result<Step, CloseReason> {
         let (header, request): (_, SaslAuthenticateRequest) = decode(frame)?;
-        let answer = |response: SaslAuthenticateResponse| encode(ApiKey::SaslAuthenticate, &header, &response);
+        let respond = |response: SaslAuthenticateResponse| encode(ApiKey::SaslAuthenticate, &header, &response);
         match self.reply(&request.auth_bytes, now) {
-            Ok((token, lifetime)) => answer(SaslAuthenticateResponse {
+            Ok((token, lifetime)) => respond(SaslAuthenticateResponse {
                 auth_bytes: token.into(),
                 session_lifetime_ms: i64::try_from(lifetime.unwrap_or_default().as_millis()).unwrap_or(i64::MAX),
                 error_message: None,
                 ..Default::default()
             })
-            .map(Step::Answer),
-            Err(message) => answer(SaslAuthenticateResponse {
+            .map(Step::ResponseFuture),
+            Err(message) => respond(SaslAuthenticateResponse {
                 error_code: ErrorCode::SaslAuthenticationFailed.code(),
                 error_message: Some(Str::copy_from(&message)),
                 ..Default::default()
             })
-            .map(|answer| Step::Refuse(Some(answer), CloseReason::because(message))),
+            .map(|respond| Step::Reject(Some(respond), CloseReason::because(message))),
         }
     }
 
     fn bare_token(&mut self, token: &[u8], now: Instant) -> Step {
         match self.reply(token, now) {
             Ok((token, _)) => {
-                let mut answer = Writer::new();
-                token.iter().for_each(|byte| answer.i8(byte.cast_signed()));
-                Step::Answer(answer.finish())
+                let mut response = Writer::new();
+                token.iter().for_each(|byte| response.i8(byte.cast_signed()));
+                Step::ResponseFuture(response.finish())
             }
-            Err(message) => Step::Refuse(None, CloseReason::because(message)),
+            Err(message) => Step::Reject(None, CloseReason::because(message)),
         }
     }
 
     fn reply(&mut self, token: &[u8], now: Instant) -> Reply {
-        let (mechanism, is_bare, login) = match std::mem::replace(&mut self.stage, Stage::Refused) {
-            Stage::Token { mechanism, is_bare, login: Progress::Running(login) } => (mechanism, is_bare, login),
-            Stage::Token { login: Progress::Failed(message), .. } => return Err(message.to_owned()),
-            Stage::Begins | Stage::Refused => return Err("a SASL token without a SaslHandshake".to_owned()),
+        let (mechanism, is_bare, auth) = match std::mem::replace(&mut self.stage, Stage::Rejected) {
+            Stage::Token { mechanism, is_bare, auth: Progress::Running(auth) } => (mechanism, is_bare, auth),
+            Stage::Token { auth: Progress::Failed(message), .. } => return Err(message.to_owned()),
+            Stage::Begins | Stage::Rejected => return Err("a SASL token without a SaslHandshake".to_owned()),
         };
-        let (challenge, login) = match self.server.step(login, token) {
-            ServerStep::Accepted(answer, identity) => {
-                return Ok((answer, self.begin_session(mechanism, &identity, now)?));
+        let (challenge, auth) = match self.server.step(auth, token) {
+            ServerStep::Accepted(response, identity) => {
+                return Ok((response, self.begin_session(mechanism, &identity, now)?));
             }
-            ServerStep::Refused(refusal) => return Err(self.refuse(mechanism, &refusal)),
-            ServerStep::Challenge(challenge, login) => (challenge, Progress::Running(login)),
-            ServerStep::BadToken { refusal, .. } => {
-                (self.refuse(mechanism, &refusal).into_bytes(), Progress::Failed(refusal.message.unwrap_or_default()))
-            }
+            ServerStep::Rejected(rejection) => return Err(self.reject(mechanism, &rejection)),
+            ServerStep::Challenge(challenge, auth) => (challenge, Progress::Running(auth)),
+            ServerStep::BadToken { rejection, .. } => (
+                self.reject(mechanism, &rejection).into_bytes(),
+                Progress::Failed(rejection.message.unwrap_or_default()),
+            ),
         };
-        self.stage = Stage::Token { mechanism, is_bare, login };
+        self.stage = Stage::Token { mechanism, is_bare, auth };
         Ok((challenge, None))
     }
 
     /// Logs the refusal, and returns the message for the client.
-    fn refuse(&self, mechanism: Mechanism, refusal: &Refusal) -> String {
-        self.server.log.failed(self.attempt(mechanism.name()), refusal.name.as_deref(), &refusal.reason);
+    fn reject(&self, mechanism: Mechanism, rejection: &Rejection) -> String {
+        self.server.log.failed(self.attempt(mechanism.name()), rejection.name.as_deref(), &rejection.reason);
         let during = if self.session.is_some() { "re-authentication" } else { "authentication" };
         let invalid = || {
             format!("Authentication failed during {during} due to invalid credentials with SASL mechanism {mechanism}")
         };
-        refusal.message.map_or_else(invalid, str::to_owned)
+        rejection.message.map_or_else(invalid, str::to_owned)
     }
 
     /// Returns the session's lifetime.
@@ -262,7 +264,7 @@ impl Authenticator {
         self.session =
             Some(Session { principal, mechanism, is_by_token, ends: lifetime.map(|lifetime| now + lifetime) });
         self.stage = Stage::Begins;
-        self.logins += 1;
+        self.authentications += 1;
         Ok(lifetime)
     }
 

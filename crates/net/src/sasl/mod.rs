@@ -2,7 +2,7 @@
 //!
 //! A listener with a [`SaslServer`] requires each connection to authenticate first, which is the
 //! job of the [`Authenticator`]: it carries the messages of `raftsman_sasl` in Kafka's requests. No
-//! step waits for I/O. The client's side is `dial::login`.
+//! step waits for I/O. The client's side is `dial::auth`.
 
 mod audit;
 mod authenticator;

@@ -5,14 +5,14 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use raftsman_sasl::{
-    AuthContext, Credentials, Identity, Mechanism, ScramUsers, ServerLogin, ServerStep, TokenRules, Verifier,
+    AuthContext, Credentials, Identity, Mechanism, ScramUsers, ServerAuthenticator, ServerStep, TokenRules, Verifier,
 };
 use tokio::sync::Semaphore;
 
-use super::audit::{Attempt, LoginLog};
+use super::audit::{Attempt, AuthenticationLog};
 use super::signing_keys::{KeySource, SigningKeys};
 use crate::clock::wall_time;
-use crate::dial::Login;
+use crate::dial::SaslCredentials;
 use crate::handshake_threads::HTTP_HANDSHAKES;
 
 /// How clients of a listener authenticate.
@@ -23,7 +23,7 @@ pub struct SaslSettings {
     /// The password of each user of PLAIN.
     pub users: BTreeMap<String, String>,
     /// This node's login at the same listener of other nodes. With SCRAM, it is accepted here too.
-    pub own: Option<Login>,
+    pub own: Option<SaslCredentials>,
     pub token_rules: Option<TokenRules>,
     pub token_keys: Option<KeySource>,
     /// `sasl.server.max.receive.size`: the largest request of a client that is not authenticated
@@ -66,7 +66,7 @@ pub struct SaslServer {
     verifier: Verifier,
     credentials: OnceLock<Arc<dyn Credentials>>,
     keys: Option<SigningKeys>,
-    pub(super) log: LoginLog,
+    pub(super) log: AuthenticationLog,
     /// Held while a password is salted, so that a flood of them takes one thread.
     salting: Arc<Semaphore>,
 }
@@ -87,7 +87,7 @@ impl SaslServer {
     }
 
     fn new(settings: SaslSettings, keys: Option<SigningKeys>) -> SaslServer {
-        let scram = ScramUsers::new(settings.own.as_ref().and_then(Login::scram_password), rand::random());
+        let scram = ScramUsers::new(settings.own.as_ref().and_then(SaslCredentials::scram_password), rand::random());
         SaslServer {
             max_receive_bytes: settings.max_receive_bytes,
             failure_delay: settings.failure_delay,
@@ -95,7 +95,7 @@ impl SaslServer {
             verifier: Verifier { plain: settings.users, scram, tokens: settings.token_rules },
             credentials: OnceLock::new(),
             keys,
-            log: LoginLog::new(),
+            log: AuthenticationLog::new(),
             salting: Arc::new(Semaphore::new(1)),
         }
     }
@@ -146,15 +146,21 @@ impl SaslServer {
     ///
     /// # Errors
     /// Why the client would be rejected.
-    pub async fn check_login(&self, login: &Login, credentials: &dyn Credentials) -> Result<(), String> {
-        let (mut client, mut message) = login.begin().await.map_err(|error| error.to_string())?;
-        let mut server = ServerLogin::new(login.mechanism());
+    pub async fn check_authentication(
+        &self,
+        auth: &SaslCredentials,
+        credentials: &dyn Credentials,
+    ) -> Result<(), String> {
+        let (mut client, mut message) = auth.begin().await.map_err(|error| error.to_string())?;
+        let mut server = ServerAuthenticator::new(auth.mechanism());
         let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
         let context = AuthContext { credentials: Some(credentials), keys: &keys, now: wall_time() };
         loop {
             match server.step(&message, &self.verifier, context, &mut rand::rng()) {
                 ServerStep::Accepted(..) => return Ok(()),
-                ServerStep::Refused(refusal) | ServerStep::BadToken { refusal, .. } => return Err(refusal.reason),
+                ServerStep::Rejected(rejection) | ServerStep::BadToken { rejection, .. } => {
+                    return Err(rejection.reason);
+                }
                 ServerStep::Challenge(challenge, next) => {
                     let response = client.step(&challenge).map_err(|error| error.to_string())?;
                     ((client, message), server) = (response.ok_or("the exchange ended early")?, next);
@@ -188,10 +194,10 @@ impl SaslServer {
         self.keys.as_ref().is_some_and(|keys| keys.current().is_none())
     }
 
-    pub(super) fn step(&self, login: ServerLogin, message: &[u8]) -> ServerStep {
+    pub(super) fn step(&self, auth: ServerAuthenticator, message: &[u8]) -> ServerStep {
         let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
         let context = AuthContext { credentials: self.credentials(), keys: &keys, now: wall_time() };
-        let step = login.step(message, &self.verifier, context, &mut rand::rng());
+        let step = auth.step(message, &self.verifier, context, &mut rand::rng());
         if let (ServerStep::BadToken { is_key_unknown: true, .. }, Some(keys)) = (&step, &self.keys) {
             keys.refetch();
         }

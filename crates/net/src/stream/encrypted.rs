@@ -19,11 +19,11 @@ pub(crate) const TLS_ALERT: [u8; 2] = [21, 3];
 const UNEXPECTED_MESSAGE: [u8; 7] = [21, 3, 3, 0, 2, 2, 10];
 
 /// The most that a client may send in its handshake, with its certificates.
-const HANDSHAKE_BYTES_MAX: usize = 32 << 10;
+const MAX_HANDSHAKE_BYTES: usize = 32 << 10;
 /// The most encrypted bytes that are read in one system call.
-const READ_BYTES_MAX: usize = 128 << 10;
+const MAX_READ_BYTES: usize = 128 << 10;
 /// The most encrypted bytes that wait for the socket. They are not charged to the byte budget.
-const UNSENT_BYTES_MAX: usize = 64 << 10;
+const MAX_UNSENT_BYTES: usize = 64 << 10;
 /// How long a refused client has to read the alert.
 const LINGER: Duration = Duration::from_secs(1);
 
@@ -36,7 +36,7 @@ pub(super) struct Encrypted {
 
 impl Encrypted {
     pub(super) async fn accept(mut socket: Socket, tls: &ServerTls) -> io::Result<Box<Encrypted>> {
-        socket.allowance = Some(HANDSHAKE_BYTES_MAX);
+        socket.allowance = Some(MAX_HANDSHAKE_BYTES);
         // A silent client costs no memory for TLS.
         let mut first = [0];
         if socket.tcp.peek(&mut first).await? == 0 {
@@ -45,23 +45,23 @@ impl Encrypted {
         if first[0] != TLS_HANDSHAKE[0] {
             socket.write_all(&UNEXPECTED_MESSAGE).await?;
             linger(socket).await;
-            return Err(refusal("plaintext on a TLS port: the client has to use TLS (security.protocol, or https)"));
+            return Err(rejection("plaintext on a TLS port: the client has to use TLS (security.protocol, or https)"));
         }
         match Box::pin(TlsAcceptor::from(tls.config()).accept(socket).into_fallible()).await {
             Ok(accepted) => Ok(Encrypted::new(accepted.into())),
             Err((error, socket)) => {
                 linger(socket).await;
-                Err(explain_io(&error, Side::Server).map_or(error, refusal))
+                Err(explain_io(&error, Side::Server).map_or(error, rejection))
             }
         }
     }
 
     pub(super) async fn connect(socket: Socket, tls: &ClientTls, host: &str) -> io::Result<Box<Encrypted>> {
-        let name = tls.server_name(host).map_err(refusal)?;
+        let name = tls.server_name(host).map_err(rejection)?;
         match Box::pin(TlsConnector::from(tls.config()).connect(name, socket)).await {
             Ok(connected) => Ok(Encrypted::new(connected.into())),
             Err(error) => Err(match explain_io(&error, Side::Client) {
-                Some(why) => refusal(why),
+                Some(why) => rejection(why),
                 None => io::Error::new(
                     error.kind(),
                     "the peer has closed the connection during the TLS handshake: it is a port without TLS, or its \
@@ -73,8 +73,8 @@ impl Encrypted {
 
     fn new(mut tls: TlsStream<Socket>) -> Box<Encrypted> {
         match &mut tls {
-            TlsStream::Client(tls) => tls.get_mut().1.set_buffer_limit(Some(UNSENT_BYTES_MAX)),
-            TlsStream::Server(tls) => tls.get_mut().1.set_buffer_limit(Some(UNSENT_BYTES_MAX)),
+            TlsStream::Client(tls) => tls.get_mut().1.set_buffer_limit(Some(MAX_UNSENT_BYTES)),
+            TlsStream::Server(tls) => tls.get_mut().1.set_buffer_limit(Some(MAX_UNSENT_BYTES)),
         }
         tls.get_mut().0.allowance = None;
         Box::new(Encrypted { tls, failure: None })
@@ -85,7 +85,7 @@ impl Encrypted {
     }
 
     pub(super) fn certified_user(&self, tls: &ServerTls) -> io::Result<Option<String>> {
-        tls.peer_principal(self.tls.get_ref().1.peer_certificates()).map_err(refusal)
+        tls.peer_principal(self.tls.get_ref().1.peer_certificates()).map_err(rejection)
     }
 
     /// Puts an error of TLS into words.
@@ -96,11 +96,11 @@ impl Encrypted {
             let address = self.socket().tcp.peer_addr();
             log_failed_dial(&address.map_or_else(|_| "a node".to_owned(), |address| address.to_string()), &why);
         }
-        refusal(why)
+        rejection(why)
     }
 }
 
-fn refusal(why: impl ToString) -> io::Error {
+fn rejection(why: impl ToString) -> io::Error {
     io::Error::new(ErrorKind::PermissionDenied, why.to_string())
 }
 
@@ -122,7 +122,7 @@ impl AsyncRead for Encrypted {
         let start = buf.filled().len();
         while self.failure.is_none() && buf.remaining() > 0 {
             let before = buf.filled().len();
-            self.socket().read_bytes = buf.remaining().min(READ_BYTES_MAX);
+            self.socket().read_bytes = buf.remaining().min(MAX_READ_BYTES);
             match Pin::new(&mut self.tls).poll_read(cx, buf) {
                 Poll::Pending if before == start => return Poll::Pending,
                 Poll::Ready(Ok(())) if buf.filled().len() > before => {}

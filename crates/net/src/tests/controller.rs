@@ -82,7 +82,7 @@ async fn until_hung_up_on(socket: &mut TcpStream) {
 struct Peer {
     writer: Arc<Mutex<OwnedWriteHalf>>,
     /// Receives a message for each answered ping.
-    answers: mpsc::UnboundedReceiver<()>,
+    responses: mpsc::UnboundedReceiver<()>,
 }
 
 impl Peer {
@@ -96,9 +96,9 @@ impl Peer {
         let (kind, ..) = timeout(LIMIT, begun).await.expect("an answer or an end").ok()?;
         assert_eq!(kind, SETTINGS[3]);
         let writer = Arc::new(Mutex::new(writer));
-        let (sender, answers) = mpsc::unbounded_channel();
-        tokio::spawn(answer_pings(reader, writer.clone(), sender));
-        let mut peer = Peer { writer, answers };
+        let (sender, responses) = mpsc::unbounded_channel();
+        tokio::spawn(respond_to_pings(reader, writer.clone(), sender));
+        let mut peer = Peer { writer, responses };
         peer.is_served().await.then_some(peer)
     }
 
@@ -107,7 +107,7 @@ impl Peer {
         if self.writer.lock().await.write_all(PING).await.is_err() {
             return false;
         }
-        timeout(LIMIT, self.answers.recv()).await.expect("an answer or an end").is_some()
+        timeout(LIMIT, self.responses.recv()).await.expect("an answer or an end").is_some()
     }
 }
 
@@ -120,17 +120,17 @@ async fn frame(reader: &mut OwnedReadHalf) -> io::Result<(u8, u8, Vec<u8>)> {
     Ok((head[3], head[4], payload))
 }
 
-async fn answer_pings(
+async fn respond_to_pings(
     mut reader: OwnedReadHalf,
     writer: Arc<Mutex<OwnedWriteHalf>>,
-    answered: mpsc::UnboundedSender<()>,
+    responded: mpsc::UnboundedSender<()>,
 ) {
     while let Ok((kind, flags, payload)) = frame(&mut reader).await {
         match (kind, flags) {
-            (PING_FRAME, 1) => drop(answered.send(())),
+            (PING_FRAME, 1) => drop(responded.send(())),
             (PING_FRAME, _) => {
-                let answer = [&[0, 0, 8, PING_FRAME, 1, 0, 0, 0, 0][..], &payload].concat();
-                drop(writer.lock().await.write_all(&answer).await);
+                let response = [&[0, 0, 8, PING_FRAME, 1, 0, 0, 0, 0][..], &payload].concat();
+                drop(writer.lock().await.write_all(&response).await);
             }
             _ => {}
         }
@@ -218,8 +218,8 @@ async fn a_service_knows_its_caller() {
     let address = listen_with(few_places(), Router::new().fallback(note).into());
     let connector = crate::connector(LIMIT, crate::Security::Plaintext);
     let channel = crate::endpoint(&address.to_string()).unwrap().connect_with_connector(connector).await.unwrap();
-    let answer = channel.oneshot(hyper::Request::new(tonic::body::Body::empty())).await.unwrap();
-    assert!(answer.status().is_success(), "{answer:?}");
+    let response = channel.oneshot(hyper::Request::new(tonic::body::Body::empty())).await.unwrap();
+    assert!(response.status().is_success(), "{response:?}");
     let caller = seen.recv().await.unwrap();
     assert_eq!(caller.principal, Principal::anonymous());
     assert_eq!((caller.listener.as_deref(), caller.address), (Some("TEST"), Some(IpAddr::from(VOTER))));

@@ -11,11 +11,11 @@ use tokio::net::TcpListener;
 use crate::{Exchange, ExchangeError, PipelinedExchange, Security, Stream, connect};
 
 const VERSION: i16 = 2;
-const BYTES_MAX: usize = 1000;
+const MAX_BYTES: usize = 1000;
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Connects to a server that reads a number of requests, sends `answer` and keeps the connection.
-async fn server(requests: usize, answer: Vec<u8>) -> Stream {
+/// Connects to a server that reads a number of requests, sends `response` and keeps the connection.
+async fn server(requests: usize, response: Vec<u8>) -> Stream {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     tokio::spawn(async move {
@@ -24,28 +24,28 @@ async fn server(requests: usize, answer: Vec<u8>) -> Stream {
             let length = socket.read_u32().await.unwrap();
             socket.read_exact(&mut vec![0; length as usize]).await.unwrap();
         }
-        socket.write_all(&answer).await.unwrap();
+        socket.write_all(&response).await.unwrap();
         std::future::pending::<()>().await;
     });
     connect("127.0.0.1", port, &Security::Plaintext).await.unwrap()
 }
 
 /// An answer that has its correlation id also as its throttle time.
-fn answer(id: i32) -> Vec<u8> {
+fn respond(id: i32) -> Vec<u8> {
     let response = ApiVersionsResponse { throttle_time_ms: id, ..Default::default() };
     encode_response(ApiKey::ApiVersions, VERSION, id, &response).unwrap().into_contiguous().to_vec()
 }
 
 #[tokio::test]
-async fn only_the_answer_to_the_request_is_taken() {
+async fn only_the_response_to_the_request_is_taken() {
     let ask = async |sent| {
-        let mut exchange = Exchange::new(server(1, sent).await, None, BYTES_MAX);
+        let mut exchange = Exchange::new(server(1, sent).await, None, MAX_BYTES);
         exchange.ask(&ApiVersionsRequest::default(), VERSION).await
     };
-    assert_eq!(ask(answer(0)).await.unwrap().error_code, 0);
+    assert_eq!(ask(respond(0)).await.unwrap().error_code, 0);
     for (sent, expected) in [
-        (answer(1), "out of order"),
-        ([answer(0), answer(1)].concat(), "without a request"),
+        (respond(1), "out of order"),
+        ([respond(0), respond(1)].concat(), "without a request"),
         (b"HTTP/1.1 400".to_vec(), "does not speak Kafka's protocol"),
         (vec![0xff; 4], "does not speak Kafka's protocol"),
     ] {
@@ -56,8 +56,8 @@ async fn only_the_answer_to_the_request_is_taken() {
 }
 
 #[tokio::test]
-async fn pipelined_callers_get_their_own_answers_and_a_timeout_ends_the_connection() {
-    let exchange = PipelinedExchange::start(server(2, [answer(0), answer(1)].concat()).await, None, BYTES_MAX);
+async fn pipelined_callers_get_their_own_responses_and_a_timeout_ends_the_connection() {
+    let exchange = PipelinedExchange::start(server(2, [respond(0), respond(1)].concat()).await, None, MAX_BYTES);
     let request = ApiVersionsRequest::default();
     let (first, second) = tokio::join!(exchange.ask(&request, VERSION, LIMIT), exchange.ask(&request, VERSION, LIMIT));
     assert_eq!([first.unwrap().throttle_time_ms, second.unwrap().throttle_time_ms], [0, 1]);

@@ -1,9 +1,9 @@
 //! Connections end to end over real sockets, with a dispatcher that does what a frame's first bytes
 //! say.
 
+mod authentications;
 mod controller;
 mod exchange;
-mod logins;
 mod quotas;
 mod sasl;
 mod tls;
@@ -76,7 +76,7 @@ impl ConnectionDispatcher for TestDispatcher {
             std::panic::resume_unwind(Box::new(()));
         }
         let principal = caller.principal.to_string();
-        let answer = async move {
+        let response = async move {
             log.begun.lock().push(id);
             if kind == b'w' {
                 while !*log.released.lock() {
@@ -101,7 +101,7 @@ impl ConnectionDispatcher for TestDispatcher {
             };
             Ok(Reply { frame, throttle, memory: None })
         };
-        Ok(Dispatched { answer: Box::pin(answer), overlaps: kind == b'w' })
+        Ok(Dispatched { response: Box::pin(response), overlaps: kind == b'w' })
     }
 }
 
@@ -199,7 +199,7 @@ pub(super) fn eventually(what: &str, condition: impl Fn() -> bool) {
 }
 
 #[test]
-fn answers_come_in_the_order_of_requests() {
+fn responses_come_in_the_order_of_requests() {
     let net = serve(config());
     let mut socket = net.connect();
     let requests: Vec<u8> = (0..100).flat_map(|id| request(if id % 3 == 0 { b's' } else { b'e' }, id)).collect();
@@ -312,7 +312,7 @@ fn hostile_lengths_end_the_connection() {
 }
 
 #[test]
-fn refusals_end_the_connection_after_what_came_before() {
+fn rejections_end_the_connection_after_what_came_before() {
     let net = serve(config());
     for kind in [b'x', b'c'] {
         let mut socket = net.connect();
@@ -354,8 +354,8 @@ fn a_slow_reader_waits_for_itself() {
     assert!(made < 60, "every answer was made for a client that reads none");
     assert!(net.budget.used() < 64 << 20);
     for id in 0..60 {
-        let answer = response(&mut slow);
-        assert_eq!((answer.len(), answer[0]), (1 << 20, id));
+        let reply = response(&mut slow);
+        assert_eq!((reply.len(), reply[0]), (1 << 20, id));
     }
     eventually("everything is given back", || net.budget.used() == 0);
 }
@@ -445,7 +445,7 @@ fn limits_and_threads_change_while_connections_are_open() {
 }
 
 #[test]
-fn a_panic_while_a_request_is_read_ends_its_connection_after_the_earlier_answers() {
+fn a_panic_while_a_request_is_read_ends_its_connection_after_the_earlier_responses() {
     let net = serve(config());
     let mut socket = net.connect();
     socket.write_all(&[request(b'e', 1), request(b'p', 2)].concat()).unwrap();

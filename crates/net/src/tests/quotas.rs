@@ -9,7 +9,7 @@ const BRIEFLY: Result<(), Duration> = Err(Duration::from_millis(1));
 const FOR_LONG: Result<(), Duration> = Err(Duration::from_secs(3600));
 
 #[test]
-fn a_held_connection_is_served_if_its_quota_has_room_then_and_closed_otherwise() {
+fn a_held_connection_is_served_if_its_quota_has_space_then_and_closed_otherwise() {
     let net = serve(config());
     net.log.admissions.lock().extend([BRIEFLY, Ok(()), BRIEFLY, BRIEFLY]);
     let mut served = net.connect();

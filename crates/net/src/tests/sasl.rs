@@ -10,8 +10,8 @@ use raftsman_protocol::{Request, RequestHeader, decode_response, encode_request}
 use raftsman_types::ErrorCode;
 
 use super::{Net, config, frame_of, is_closed, serve_as};
-use crate::connection::identity::REFUSAL_LINGER;
-use crate::{Login, Mechanism, SaslServer, SaslSettings, Security, connect};
+use crate::connection::identity::REJECTION_LINGER;
+use crate::{Mechanism, SaslCredentials, SaslServer, SaslSettings, Security, connect};
 
 fn server(session_lifetime: Option<Duration>) -> SaslServer {
     let mechanisms = vec![(Mechanism::Plain, session_lifetime)];
@@ -49,7 +49,7 @@ pub(super) fn authenticate(socket: &mut TcpStream, token: &'static str) -> SaslA
 /// The test's dispatcher repeats a frame of this kind.
 fn is_served(socket: &mut TcpStream) -> bool {
     let request = frame_of(b"e1234567").into_contiguous();
-    socket.write_all(&request).is_ok() && read_frame(socket).is_ok_and(|answer| answer == b"e1234567")
+    socket.write_all(&request).is_ok() && read_frame(socket).is_ok_and(|response| response == b"e1234567")
 }
 
 #[test]
@@ -57,32 +57,32 @@ fn a_client_is_served_once_it_has_authenticated() {
     let net = listener();
     let mut socket = net.connect();
     assert_eq!(handshake(&mut socket, "PLAIN", 1).error_code, 0);
-    let answer = authenticate(&mut socket, "\0alice\0secret");
-    assert_eq!((answer.error_code, answer.session_lifetime_ms), (0, 0));
+    let response = authenticate(&mut socket, "\0alice\0secret");
+    assert_eq!((response.error_code, response.session_lifetime_ms), (0, 0));
     assert!(is_served(&mut socket));
     assert!(!is_served(&mut net.connect()), "an untrusted client is not served");
 }
 
 #[test]
-fn a_refused_client_is_told_why_and_loses_its_connection() {
+fn a_rejected_client_is_told_why_and_loses_its_connection() {
     let net = listener();
     for token in ["\0alice\0wrong", "\0bob\0secret", "\0alice\0", "bob\0alice\0secret", "alice", "\0\0secret"] {
         let mut socket = net.connect();
         handshake(&mut socket, "PLAIN", 1);
-        let answer = authenticate(&mut socket, token);
-        assert_eq!(answer.error_code, ErrorCode::SaslAuthenticationFailed.code(), "{token:?}");
-        assert!(answer.error_message.is_some_and(|message| !message.contains("secret")));
+        let response = authenticate(&mut socket, token);
+        assert_eq!(response.error_code, ErrorCode::SaslAuthenticationFailed.code(), "{token:?}");
+        assert!(response.error_message.is_some_and(|message| !message.contains("secret")));
         assert!(!is_served(&mut socket));
     }
     let mut socket = net.connect();
-    let answer = handshake(&mut socket, "GSSAPI", 1);
-    assert_eq!(answer.error_code, ErrorCode::UnsupportedSaslMechanism.code());
-    assert_eq!(answer.mechanisms, ["PLAIN"]);
+    let response = handshake(&mut socket, "GSSAPI", 1);
+    assert_eq!(response.error_code, ErrorCode::UnsupportedSaslMechanism.code());
+    assert_eq!(response.mechanisms, ["PLAIN"]);
     assert!(!is_served(&mut socket));
 }
 
 #[test]
-fn a_refusal_waits_for_the_delay_and_the_close_for_the_client_to_read_it() {
+fn a_rejection_waits_for_the_delay_and_the_close_for_the_client_to_read_it() {
     let server = Arc::new(SaslServer::plain(&[("alice", "secret")]));
     let net = serve_as(config(), None, Some(server.clone()));
     let mut socket = net.connect();
@@ -91,7 +91,7 @@ fn a_refusal_waits_for_the_delay_and_the_close_for_the_client_to_read_it() {
     assert_ne!(authenticate(&mut socket, "\0alice\0wrong").error_code, 0);
     assert!(asked.elapsed() >= server.failure_delay);
     assert!(is_closed(&mut socket));
-    assert!(asked.elapsed() >= server.failure_delay + REFUSAL_LINGER);
+    assert!(asked.elapsed() >= server.failure_delay + REJECTION_LINGER);
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn a_session_is_renewed_only_by_the_same_user_and_mechanism() {
     );
     assert!(!is_served(&mut first) && !is_served(&mut second));
     let (_, counted) = net.threads.metrics().listeners().remove(0);
-    assert_eq!((counted.logins.get(), counted.failed_logins.get()), (2, 0));
+    assert_eq!((counted.authentications.get(), counted.failed_authentications.get()), (2, 0));
     assert_eq!((counted.reauthentications.get(), counted.failed_reauthentications.get()), (1, 2));
 }
 
@@ -166,13 +166,13 @@ fn only_a_token_may_follow_the_handshake() {
 }
 
 #[tokio::test]
-async fn nodes_log_in_at_each_other() {
+async fn nodes_authenticate_at_each_other() {
     let net = tokio::task::spawn_blocking(listener).await.unwrap();
-    let login = |password: &str| Security::SaslPlaintext(Login::plain("alice", password));
-    connect("127.0.0.1", net.address.port(), &login("secret")).await.unwrap();
-    let refusal = connect("127.0.0.1", net.address.port(), &login("wrong")).await.err().unwrap();
-    assert_eq!(refusal.kind(), std::io::ErrorKind::PermissionDenied);
-    let refusal = refusal.to_string();
-    assert!(refusal.contains("alice") && refusal.contains("Invalid username or password"), "{refusal}");
+    let auth = |password: &str| Security::SaslPlaintext(SaslCredentials::plain("alice", password));
+    connect("127.0.0.1", net.address.port(), &auth("secret")).await.unwrap();
+    let rejection = connect("127.0.0.1", net.address.port(), &auth("wrong")).await.err().unwrap();
+    assert_eq!(rejection.kind(), std::io::ErrorKind::PermissionDenied);
+    let rejection = rejection.to_string();
+    assert!(rejection.contains("alice") && rejection.contains("Invalid username or password"), "{rejection}");
     tokio::task::spawn_blocking(move || drop(net)).await.unwrap();
 }

@@ -8,7 +8,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::{RequestHeader, encode_request};
-use raftsman_tls::{Authority, Issued, days_from_now};
+use raftsman_tls::{CertificateAuthority, Issued, days_from_now};
 use raftsman_types::{Caller, Principal};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
@@ -18,17 +18,17 @@ use super::{Net, TestDispatcher, config, eventually, is_closed, request, serve_s
 use crate::handshake_threads::HTTP_HANDSHAKES;
 use crate::listener::{Acceptor, HttpLimits, IsEncrypted, ListeningSocket, serve_controller, serve_http};
 use crate::{
-    ClientTls, ControllerLimiter, Exchange, ListenerSecurity, Login, NetworkConfig, NetworkThreads, PreviousProtocol,
-    SaslServer, Security, ServerTls, Stream, TlsSettings, connect,
+    ClientTls, ControllerLimiter, Exchange, ListenerSecurity, NetworkConfig, NetworkThreads, PreviousProtocol,
+    SaslCredentials, SaslServer, Security, ServerTls, Stream, TlsSettings, connect,
 };
 
 const HOST: &str = "127.0.0.1";
 
-struct Keys(Authority);
+struct Keys(CertificateAuthority);
 
 impl Keys {
     fn new(name: &str) -> Keys {
-        Keys(Authority::create(name, days_from_now(2)).unwrap())
+        Keys(CertificateAuthority::create(name, days_from_now(2)).unwrap())
     }
 
     fn issue(&self, name: &str) -> Issued {
@@ -52,8 +52,8 @@ impl Keys {
         ListenerSecurity { tls: Some(Arc::new(tls)), ..ListenerSecurity::default() }
     }
 
-    fn client(&self, own: Option<&Issued>, login: Option<Login>) -> Security {
-        Security::new(Some(Arc::new(ClientTls::new("client", self.settings(own, "none")).unwrap())), login)
+    fn client(&self, own: Option<&Issued>, auth: Option<SaslCredentials>) -> Security {
+        Security::new(Some(Arc::new(ClientTls::new("client", self.settings(own, "none")).unwrap())), auth)
     }
 }
 
@@ -61,11 +61,11 @@ fn users() -> Option<Arc<SaslServer>> {
     Some(Arc::new(SaslServer::plain(&[("alice", "secret")])))
 }
 
-fn alice() -> Option<Login> {
-    Some(Login::plain("alice", "secret"))
+fn alice() -> Option<SaslCredentials> {
+    Some(SaslCredentials::plain("alice", "secret"))
 }
 
-async fn answer(stream: &mut Stream) -> io::Result<Vec<u8>> {
+async fn respond(stream: &mut Stream) -> io::Result<Vec<u8>> {
     let mut body = vec![0; usize::try_from(stream.read_u32().await?).unwrap().min(2 << 20)];
     stream.read_exact(&mut body).await?;
     Ok(body)
@@ -76,7 +76,7 @@ async fn principal_at(port: u16, security: &Security) -> io::Result<String> {
     let mut stream = connect(HOST, port, security).await?;
     stream.write_all(&request(b'n', 0)).await?;
     stream.flush().await?;
-    Ok(String::from_utf8(answer(&mut stream).await?).unwrap())
+    Ok(String::from_utf8(respond(&mut stream).await?).unwrap())
 }
 
 impl Net {
@@ -86,7 +86,7 @@ impl Net {
 }
 
 #[test]
-fn the_principal_is_that_of_the_login_or_else_of_the_certificate() {
+fn the_principal_is_that_of_the_authentication_or_else_of_the_certificate() {
     let keys = Keys::new("ours");
     let bob = keys.issue("bob");
     let ssl = serve_secured(config(), None, keys.listener("requested"));
@@ -102,7 +102,7 @@ fn the_principal_is_that_of_the_login_or_else_of_the_certificate() {
 }
 
 #[test]
-fn missing_foreign_and_expired_certificates_are_refused_by_name() {
+fn missing_foreign_and_expired_certificates_are_rejected_by_name() {
     let (keys, others) = (Keys::new("ours"), Keys::new("others"));
     let net = serve_secured(config(), None, keys.listener("required"));
     let ago = |minutes: u64| SystemTime::now() - Duration::from_secs(60 * minutes);
@@ -140,7 +140,7 @@ fn a_client_with_the_wrong_protocol_learns_which_it_is() {
 }
 
 #[test]
-fn large_requests_and_answers_arrive_whole() {
+fn large_requests_and_responses_arrive_whole() {
     let keys = Keys::new("ours");
     let net = serve_secured(config(), None, keys.listener("none"));
     let body: Vec<u8> = [b'e', 1].into_iter().chain((0..1_000_003u32).map(|i| (i % 251) as u8)).collect();
@@ -151,9 +151,9 @@ fn large_requests_and_answers_arrive_whole() {
         // More answers than the socket takes, so that the end of one waits in TLS's buffer.
         stream.write_all(&(0..12).flat_map(|id| request(b'b', id)).collect::<Vec<u8>>()).await.unwrap();
         stream.flush().await.unwrap();
-        assert!(answer(&mut stream).await.unwrap() == body);
+        assert!(respond(&mut stream).await.unwrap() == body);
         for id in 0..12 {
-            assert!(answer(&mut stream).await.unwrap() == vec![id; 1 << 20]);
+            assert!(respond(&mut stream).await.unwrap() == vec![id; 1 << 20]);
         }
         assert!(stream.is_quiet());
     });
@@ -185,7 +185,7 @@ fn a_listener_that_is_being_closed_takes_both_protocols_and_counts_the_previous(
 }
 
 #[test]
-fn nothing_extends_the_time_for_handshake_and_login() {
+fn nothing_extends_the_time_for_handshake_and_authentication() {
     let short = || NetworkConfig { first_request_timeout: Duration::from_millis(200), ..config() };
     let tls = serve_secured(short(), None, Keys::new("ours").listener("none"));
     for sent in [&[][..], &[22, 3, 1, 0, 100, 1]] {
@@ -198,18 +198,18 @@ fn nothing_extends_the_time_for_handshake_and_login() {
     let versions = encode_request(&header, &ApiVersionsRequest::default()).unwrap().into_contiguous();
     let asking = async {
         let mut stream = connect(HOST, sasl.address.port(), &Security::Plaintext).await.unwrap();
-        while stream.write_all(&versions).await.is_ok() && answer(&mut stream).await.is_ok() {}
+        while stream.write_all(&versions).await.is_ok() && respond(&mut stream).await.is_ok() {}
     };
     let ended = sasl.runtime.block_on(async { tokio::time::timeout(Duration::from_secs(60), asking).await });
     ended.expect("the connection ends");
 }
 
 #[test]
-fn silent_connections_make_room_for_a_client_that_logs_in() {
-    let patient = || NetworkConfig { first_request_timeout: Duration::from_secs(3600), ..config() };
+fn silent_connections_make_space_for_a_client_that_authenticates() {
+    let long_timeout = || NetworkConfig { first_request_timeout: Duration::from_secs(3600), ..config() };
     for (places, limits) in [
-        (2, NetworkConfig { max_pending_logins: 2, ..patient() }),
-        (70, NetworkConfig { max_connections: 70, ..patient() }),
+        (2, NetworkConfig { max_pending_authentications: 2, ..long_timeout() }),
+        (70, NetworkConfig { max_connections: 70, ..long_timeout() }),
     ] {
         let net = serve_secured(limits, None, ListenerSecurity { sasl: users(), ..ListenerSecurity::default() });
         let mut silent: Vec<_> = (0..places).map(|_| net.connect()).collect();
@@ -221,7 +221,7 @@ fn silent_connections_make_room_for_a_client_that_logs_in() {
 }
 
 #[test]
-fn logins_wait_for_the_users() {
+fn authentications_wait_for_the_users() {
     let (know, knows_users) = watch::channel(false);
     let security = ListenerSecurity { sasl: users(), knows_users: Some(knows_users), ..ListenerSecurity::default() };
     let (net, client) = (serve_secured(config(), None, security), Security::new(None, alice()));
@@ -257,8 +257,8 @@ async fn a_closed_controller_serves_grpc_only_to_nodes_that_it_knows() {
             crate::endpoint(&address.to_string()).unwrap().connect_with_connector_lazy(connector)
         };
         let ask = async |channel: tonic::transport::Channel| {
-            let answer = channel.oneshot(hyper::Request::new(tonic::body::Body::empty())).await.ok()?;
-            Some(http_body_util::BodyExt::collect(answer.into_body()).await.unwrap().to_bytes())
+            let response = channel.oneshot(hyper::Request::new(tonic::body::Body::empty())).await.ok()?;
+            Some(http_body_util::BodyExt::collect(response.into_body()).await.unwrap().to_bytes())
         };
         assert_eq!(principal_at(address.port(), &good).await.unwrap(), principal);
         for anonymous in [Security::Plaintext, keys.client(None, None)] {
@@ -287,10 +287,10 @@ async fn an_http_route_knows_the_certificate_of_its_caller() {
         limits,
     ));
     let ask = async |security| {
-        let (mut stream, mut answer) = (connect(HOST, port, &security).await?, Vec::new());
+        let (mut stream, mut response) = (connect(HOST, port, &security).await?, Vec::new());
         stream.write_all(b"GET / HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n").await?;
         stream.flush().await?;
-        stream.read_to_end(&mut answer).await.map(|_| String::from_utf8_lossy(&answer).into_owned())
+        stream.read_to_end(&mut response).await.map(|_| String::from_utf8_lossy(&response).into_owned())
     };
     assert!(ask(keys.client(Some(&keys.issue("bob")), None)).await.unwrap().ends_with("User:CN=bob IsEncrypted(true)"));
     for anonymous in [Security::Plaintext, keys.client(None, None)] {

@@ -144,7 +144,7 @@ fn an_override_says_otherwise_for_one_address() {
 }
 
 #[test]
-fn a_storm_of_connects_waits_and_nobody_is_refused() {
+fn a_storm_of_connects_waits_and_nobody_is_rejected() {
     let net = serve(NetworkConfig { max_connection_creation_rate: 20, ..config() });
     let began = Instant::now();
     let mut sockets: Vec<TcpStream> = (0..40).map(|_| net.connect()).collect();

@@ -35,10 +35,10 @@ impl Inbox {
 
     /// Asks the thread for a sign of life. It answers unless a request blocks it.
     pub(crate) fn ask(&self) -> oneshot::Receiver<()> {
-        let (answer, answered) = oneshot::channel();
-        self.waiting.lock().questions.push(answer);
+        let (response, responded) = oneshot::channel();
+        self.waiting.lock().questions.push(response);
         self.changed.notify_one();
-        answered
+        responded
     }
 
     /// Closes the inbox; the thread ends. Returns the connections that are still waiting.
@@ -56,9 +56,9 @@ impl Inbox {
         loop {
             {
                 let mut waiting = self.waiting.lock();
-                for answer in waiting.questions.drain(..) {
+                for response in waiting.questions.drain(..) {
                     // Nobody may wait any more.
-                    let _ = answer.send(());
+                    let _ = response.send(());
                 }
                 if waiting.closed {
                     return None;

@@ -26,7 +26,7 @@ use crate::threads::inbox::Inbox;
 use crate::threads::serve::{Accepted, serve};
 
 /// Disk reads that the connections of one network thread may run at the same time.
-const DISK_READERS_MAX: usize = 16;
+const MAX_DISK_READERS: usize = 16;
 
 /// `num.network.threads` threads, each with its own runtime. A thread serves its connections until
 /// they are closed.
@@ -120,17 +120,17 @@ impl NetworkThreads {
         }
     }
 
-    /// Replaces threads that do not respond within `patience` because a request blocks them. Their
+    /// Replaces threads that do not respond within `max_wait` because a request blocks them. Their
     /// connections are closed. So clients reconnect at once and reach another thread, instead of
     /// waiting for their timeouts. A replaced thread ends when its request returns.
-    pub async fn replace_stuck(&self, patience: Duration) {
+    pub async fn replace_stuck(&self, max_wait: Duration) {
         let questions: Vec<(usize, Arc<Inbox>, _)> = {
             let threads = self.threads.lock();
             threads.iter().map(|thread| (thread.index, Arc::clone(&thread.inbox), thread.inbox.ask())).collect()
         };
-        let deadline = tokio::time::Instant::now() + patience;
-        for (index, inbox, answered) in questions {
-            if tokio::time::timeout_at(deadline, answered).await.is_err() {
+        let deadline = tokio::time::Instant::now() + max_wait;
+        for (index, inbox, responded) in questions {
+            if tokio::time::timeout_at(deadline, responded).await.is_err() {
                 self.replace(index, &inbox);
             }
         }
@@ -172,7 +172,7 @@ impl NetworkThreads {
 
 impl NetworkThread {
     fn start(index: usize, shared: &Shared) -> io::Result<NetworkThread> {
-        let runtime = current_thread().max_blocking_threads(DISK_READERS_MAX).thread_name("disk-reader").build()?;
+        let runtime = current_thread().max_blocking_threads(MAX_DISK_READERS).thread_name("disk-reader").build()?;
         let (inbox, sockets) = (Arc::new(Inbox::default()), Arc::new(OpenSockets::default()));
         let serving = serve_arrivals(Arc::clone(&inbox), Arc::clone(&sockets), shared.clone());
         let run = move || LocalSet::new().block_on(&runtime, serving);

@@ -13,24 +13,24 @@ use crate::connection::{Admission, Connection, End, Shared};
 use crate::dispatcher::Peer;
 use crate::handshake_threads::HandshakeThreads;
 use crate::limits::ConnectionPermit;
-use crate::limits::pending_logins::{LoginDeadline, PendingLogin, PendingLogins};
+use crate::limits::pending_authentications::{AuthenticationDeadline, PendingAuthentication, PendingAuthentications};
 use crate::listener_security::{ListenerSecurity, PreviousProtocol};
 use crate::log_rate::SharedLogLimiter;
 use crate::metrics::{ListenerMetrics, OpenConnection};
 use crate::stream::{DetachedStream, OpenSockets, Stream, TLS_HANDSHAKE};
 
 /// Lines in ten seconds about clients of a listener that were closed before they were known.
-const REFUSAL_LINES: u32 = 20;
+const REJECTION_LINES: u32 = 20;
 
 /// What the connections of one listener share.
 pub(crate) struct ListenerState {
     pub(crate) security: ListenerSecurity,
     pub(crate) http2: Option<Http2>,
     pub(crate) metrics: Arc<ListenerMetrics>,
-    pub(crate) pending_logins: PendingLogins,
+    pub(crate) pending_authentications: PendingAuthentications,
     /// Each listener has its own, so that brokers do not wait behind the clients of another.
     pub(crate) handshakes: HandshakeThreads,
-    refusals: SharedLogLimiter,
+    rejections: SharedLogLimiter,
 }
 
 /// Takes a connection that has begun HTTP/2, with its caller and with what counts it.
@@ -50,14 +50,15 @@ pub(crate) struct Accepted {
     place: ConnectionPermit,
     counted: OpenConnection,
     /// `None` on a listener without TLS and SASL.
-    login: Option<(PendingLogin, LoginDeadline)>,
+    auth: Option<(PendingAuthentication, AuthenticationDeadline)>,
 }
 
 impl ListenerState {
     pub(crate) fn new(security: ListenerSecurity, http2: Option<Http2>, metrics: Arc<ListenerMetrics>) -> Arc<Self> {
-        let (pending_logins, refusals) = (PendingLogins::default(), SharedLogLimiter::new(REFUSAL_LINES));
+        let (pending_authentications, rejections) =
+            (PendingAuthentications::default(), SharedLogLimiter::new(REJECTION_LINES));
         let handshakes = HandshakeThreads::for_listeners();
-        Arc::new(ListenerState { security, http2, metrics, pending_logins, handshakes, refusals })
+        Arc::new(ListenerState { security, http2, metrics, pending_authentications, handshakes, rejections })
     }
 
     /// Counts a connection from which nothing was read, and prepares it for another thread.
@@ -68,9 +69,9 @@ impl ListenerState {
         place: ConnectionPermit,
     ) -> io::Result<Accepted> {
         let socket = stream.detach()?;
-        let login = (!self.security.is_open()).then(|| self.pending_logins.enter());
+        let auth = (!self.security.is_open()).then(|| self.pending_authentications.enter());
         let counted = OpenConnection::count(&self.metrics);
-        Ok(Accepted { socket, peer, listener: self.clone(), place, counted, login })
+        Ok(Accepted { socket, peer, listener: self.clone(), place, counted, auth })
     }
 
     fn log_end(&self, peer: &Peer, end: &End, is_known: bool) {
@@ -83,7 +84,7 @@ impl ListenerState {
                 tracing::info!(%client, %listener, "closed a connection: {end}");
             }
             _ => {
-                if let Some(skipped) = self.refusals.admit() {
+                if let Some(skipped) = self.rejections.admit() {
                     let skipped = (skipped > 0).then_some(skipped);
                     tracing::info!(%client, %listener, skipped, "closed a connection: {end}");
                 }
@@ -93,13 +94,13 @@ impl ListenerState {
 }
 
 pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared: Shared) {
-    let Accepted { socket, peer, listener, place, counted, login } = accepted;
+    let Accepted { socket, peer, listener, place, counted, auth } = accepted;
     let stream = match socket.attach(&sockets) {
         Ok(stream) => stream,
         Err(error) => return tracing::warn!(client = %peer.address, "a connection cannot be served: {error}"),
     };
     tracing::debug!(client = %peer.address, listener = %peer.listener, "connected");
-    let (pending, deadline) = login.unzip();
+    let (pending, deadline) = auth.unzip();
     let allowed = shared.config.first_request_timeout;
     let overdue = async move {
         let Some(deadline) = deadline else { return std::future::pending().await };
@@ -122,7 +123,7 @@ pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared:
     let (End::Frame(FrameError::Http2Preface), Some(http2)) = (&end, &listener.http2) else {
         return listener.log_end(&peer, &end, identity.is_known());
     };
-    identity.skip_optional_login();
+    identity.skip_optional_authentication();
     let caller = identity.caller().clone();
     match http2 {
         Http2::Elsewhere(hand_over) => hand_over(stream, caller, Box::new((place, counted, identity))),
@@ -139,7 +140,7 @@ async fn begin(
     mut stream: Stream,
     peer: &Arc<Peer>,
     listener: &ListenerState,
-    pending: Option<PendingLogin>,
+    pending: Option<PendingAuthentication>,
 ) -> Result<(Stream, Identity), End> {
     let security = &listener.security;
     let (mut principal, mut previous) = (security.default_principal(), None);
@@ -179,8 +180,8 @@ async fn begin(
             knows_users.wait_for(|knows| *knows).await.map(drop).map_err(|_| End::Client)?;
         }
         match security.tls.is_none() && security.previous == Some(PreviousProtocol::Plaintext) {
-            true => identity.offer_login(sasl),
-            false => identity.require_login(sasl, pending),
+            true => identity.offer_authentication(sasl),
+            false => identity.require_authentication(sasl, pending),
         }
     }
     Ok((stream, identity))

@@ -16,7 +16,7 @@ fn lengths_are_checked_before_anything_is_reserved() {
 }
 
 #[test]
-fn an_array_beyond_the_element_limit_is_refused() {
+fn an_array_beyond_the_element_limit_is_rejected() {
     let count = MAX_ARRAY_ELEMENTS + 1;
     let mut bytes = u32::try_from(count).unwrap().to_be_bytes().to_vec();
     bytes.resize(4 + count, 0);

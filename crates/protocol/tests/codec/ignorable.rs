@@ -23,8 +23,8 @@ fn an_ignorable_field_is_dropped() {
 #[test]
 fn another_field_is_an_error_unless_it_has_its_default() {
     let request = ProduceRequest { transactional_id: Some(Str::from("t")), ..ProduceRequest::default() };
-    let refused = EncodeError::UnsupportedField { field: "ProduceRequest.transactional_id", version: 2 };
-    assert_eq!(encode(&request, 2).err(), Some(refused));
+    let rejected = EncodeError::UnsupportedField { field: "ProduceRequest.transactional_id", version: 2 };
+    assert_eq!(encode(&request, 2).err(), Some(rejected));
     assert!(encode(&ProduceRequest::default(), 2).is_ok());
     // The replica id moved into a tagged struct: each version refuses the field that the other one
     // uses.

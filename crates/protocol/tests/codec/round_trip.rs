@@ -27,7 +27,7 @@ fn defaults_can_be_written_in_every_version_and_come_back() {
 }
 
 #[test]
-fn versions_outside_the_range_are_refused() {
+fn versions_outside_the_range_are_rejected() {
     for entry in ENTRIES {
         for version in [entry.versions.start() - 1, entry.versions.end() + 1] {
             let expected = format!("{} has no version {version}", entry.name);

@@ -9,7 +9,7 @@ use crate::header::{BatchHeader, LEGACY_LOG_APPEND_TIME_BIT, MAGIC_V2, NO_SEQUEN
 
 /// The most that a stored wrapper may decompress to. It is higher than the limit for producers,
 /// because Kafka has accepted the wrapper without any.
-const STORED_BYTES_MAX: usize = 256 << 20;
+const MAX_STORED_BYTES: usize = 256 << 20;
 
 /// An entry of a log from before Kafka 0.11, as stored: a record, or a wrapper with compressed
 /// ones. It may be damaged.
@@ -109,7 +109,7 @@ impl StoredMessage {
     /// # Errors
     /// As for [`StoredMessage::records`], or the offsets in a wrapper do not rise.
     pub fn to_batch(&self, leader_epoch: LeaderEpoch) -> Result<Bytes, BatchError> {
-        let records = self.records(STORED_BYTES_MAX)?;
+        let records = self.records(MAX_STORED_BYTES)?;
         let codec = self.codec.map_err(BatchError::UnknownCodec)?;
         let first = records.first().unwrap_or(self);
         let append_time = if self.is_log_append_time { LEGACY_LOG_APPEND_TIME_BIT } else { 0 };
@@ -215,12 +215,12 @@ mod tests {
         assert!(first.crc_is_valid && first.size_in_bytes < bytes.len());
         let last = first.size_in_bytes - 1;
         bytes[last] ^= 1;
-        let damaged = StoredMessage::parse(&bytes.freeze()).unwrap();
-        assert_eq!((damaged.crc, damaged.crc_is_valid), (first.crc, false));
+        let corrupt = StoredMessage::parse(&bytes.freeze()).unwrap();
+        assert_eq!((corrupt.crc, corrupt.crc_is_valid), (first.crc, false));
     }
 
     #[test]
-    fn invalid_wrappers_are_refused() {
+    fn invalid_wrappers_are_rejected() {
         let wrapper = |offset, value: Option<&[u8]>| {
             let mut bytes = BytesMut::new();
             put_message(&mut bytes, 1, offset, Compression::Gzip.id(), 7, None, value);

@@ -61,7 +61,7 @@ fn accepted(bytes: impl Into<Bytes>) -> RecordBatch {
     batch
 }
 
-fn refused(bytes: impl Into<Bytes>) -> InvalidRecords {
+fn rejected(bytes: impl Into<Bytes>) -> InvalidRecords {
     validate(&bytes.into(), &limits()).expect_err("must be refused")
 }
 
@@ -167,7 +167,7 @@ fn message_sets_follow_kafkas_rules() {
         ("a magic there is not", message(3, 0, 0, 5, None, None), ErrorCode::CorruptMessage),
     ];
     for (what, set, expected) in cases {
-        let error = refused(set);
+        let error = rejected(set);
         assert_eq!(error.error_code(), expected, "{what}: {error}");
     }
     let cut_off = [plain(0), plain(1)[..20].to_vec()].concat();
@@ -181,7 +181,7 @@ fn message_sets_follow_kafkas_rules() {
 }
 
 #[test]
-fn records_without_keys_and_sets_too_large_are_refused() {
+fn records_without_keys_and_sets_too_large_are_rejected() {
     let set = Bytes::from([message(0, 0, 0, -1, Some(b"k"), None), message(0, 1, 0, -1, None, Some(b"v"))].concat());
     let compacted = ValidationLimits { require_keys: true, ..limits() };
     let Err(InvalidRecords::Records(RecordErrors { count: 1, named, .. })) = validate(&set, &compacted) else {
@@ -223,20 +223,20 @@ fn down_conversion_respects_the_first_offset_and_the_limit() {
 }
 
 #[test]
-fn control_batches_are_left_out_and_zstd_is_refused() {
+fn control_batches_are_left_out_and_zstd_is_rejected() {
     for format in FORMATS {
         let marker = end_transaction_marker(ProducerId(1), ProducerEpoch(0), true, 0, 5);
         let marker = RecordBatch::parse(marker).expect("a batch");
         assert!(down(format, 0, ALL_BYTES, std::slice::from_ref(&marker)).is_empty());
         let mut converter = DownConverter::new(format, 0, ALL_BYTES);
         converter.push(&stored(Compression::Gzip, 0, &["a"]), ALL_BYTES).expect("gzip is fine");
-        let refused = converter.push(&stored(Compression::Zstd, 1, &["b"]), ALL_BYTES).expect_err("zstd is not");
-        assert_eq!(refused, DownConversionError::Zstd { base_offset: 1 });
-        assert_eq!(refused.error_code(), ErrorCode::UnsupportedCompressionType);
+        let rejected = converter.push(&stored(Compression::Zstd, 1, &["b"]), ALL_BYTES).expect_err("zstd is not");
+        assert_eq!(rejected, DownConversionError::Zstd { base_offset: 1 });
+        assert_eq!(rejected.error_code(), ErrorCode::UnsupportedCompressionType);
         assert!(!converter.into_bytes().is_empty(), "what came before it stays");
         let bomb = stored(Compression::Gzip, 0, &["0".repeat(100_000).as_str()]);
-        let refused = DownConverter::new(format, 0, ALL_BYTES).push(&bomb, 1_000).expect_err("it is bounded");
-        assert_eq!(refused.error_code(), ErrorCode::MessageTooLarge);
+        let rejected = DownConverter::new(format, 0, ALL_BYTES).push(&bomb, 1_000).expect_err("it is bounded");
+        assert_eq!(rejected.error_code(), ErrorCode::MessageTooLarge);
     }
 }
 

@@ -29,18 +29,18 @@ fn valid_batches_pass_unchanged() {
 }
 
 #[test]
-fn each_rule_answers_with_kafkas_code() {
+fn each_rule_returns_kafkas_error_code() {
     let good = batch_of(3, Compression::None);
     let mut torn = BytesMut::from(&good[..]);
     torn[70] ^= 1;
-    let doubled = Bytes::from([&good[..], &good[..]].concat());
+    let duplicated = Bytes::from([&good[..], &good[..]].concat());
     let marker = end_transaction_marker(ProducerId(1), ProducerEpoch(0), true, 0, NOW.0);
     let small = ValidationLimits { max_message_bytes: good.len() - 1, ..limits() };
     let early = ValidationLimits { allow_zstd: false, ..limits() };
     let cases: Vec<(&str, Bytes, ValidationLimits, ErrorCode)> = vec![
         ("no bytes", Bytes::new(), limits(), ErrorCode::InvalidRecord),
         ("half a batch", good.slice(..good.len() - 1), limits(), ErrorCode::InvalidRecord),
-        ("two batches", doubled, limits(), ErrorCode::InvalidRecord),
+        ("two batches", duplicated, limits(), ErrorCode::InvalidRecord),
         ("a wrong CRC", torn.freeze(), limits(), ErrorCode::CorruptMessage),
         ("magic 1", altered(&good, 16, &[1]), limits(), ErrorCode::InvalidRecord),
         ("magic 9", altered(&good, 16, &[9]), limits(), ErrorCode::CorruptMessage),
@@ -67,7 +67,7 @@ fn each_rule_answers_with_kafkas_code() {
 }
 
 #[test]
-fn a_record_too_large_after_decompression_is_refused() {
+fn a_record_too_large_after_decompression_is_rejected() {
     let batch = |codec, value_bytes: usize| {
         let mut builder = BatchBuilder::new(codec);
         builder.append(NOW.0, None, Some(b"small"), &[]);
@@ -352,7 +352,7 @@ fn records_are_numbered_whatever_their_producer_counted() {
 }
 
 #[test]
-fn records_that_no_consumer_could_read_are_refused() {
+fn records_that_no_consumer_could_read_are_rejected() {
     let good = batch_of(3, Compression::None);
     let headers = good.len() - 1;
     for (what, at, byte) in [("a length", 61, 200), ("a key's length", 65, 120), ("a header that is none", headers, 2)]

@@ -13,11 +13,11 @@ use crate::manager::Replicas;
 use crate::partition::{CompactionRun, Partition};
 
 /// The longest wait between two checks whether the thread should stop.
-const THROTTLE_WAIT_MAX: Duration = Duration::from_millis(500);
+const MAX_THROTTLE_WAIT: Duration = Duration::from_millis(500);
 /// The I/O rate is measured over this time.
 const THROTTLE_WINDOW: Duration = Duration::from_secs(1);
 /// The smallest buffer for a scan or a copy, however small `log.cleaner.io.buffer.size` is.
-const IO_BUFFER_BYTES_MIN: usize = 4 << 10;
+const MIN_IO_BUFFER_BYTES: usize = 4 << 10;
 
 /// The state that the cleaner threads share.
 pub(crate) struct Cleaner {
@@ -131,7 +131,7 @@ impl Cleaner {
         CompactionLimits {
             dedupe_buffer_bytes: config.dedupe_buffer_bytes / threads,
             load_factor: config.load_factor,
-            io_buffer_bytes: (config.io_buffer_bytes / threads).max(IO_BUFFER_BYTES_MIN),
+            io_buffer_bytes: (config.io_buffer_bytes / threads).max(MIN_IO_BUFFER_BYTES),
             hash_key: self.hash_key,
         }
     }
@@ -169,7 +169,7 @@ impl Throttler for Cleaner {
                 }
                 return Ok(());
             }
-            let wait = Duration::from_secs_f64((due - elapsed.as_secs_f64()).min(THROTTLE_WAIT_MAX.as_secs_f64()));
+            let wait = Duration::from_secs_f64((due - elapsed.as_secs_f64()).min(MAX_THROTTLE_WAIT.as_secs_f64()));
             self.wake.wait_for(&mut state, wait);
         }
     }

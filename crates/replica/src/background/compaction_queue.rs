@@ -43,7 +43,7 @@ impl CompactionQueue {
             }
             // Usually the disk is full. The log is tried again later, but others may need less
             // space, or free some.
-            Err(CompactionError::Storage(_) | CompactionError::Damaged { .. }) => self.failed.insert(at),
+            Err(CompactionError::Storage(_) | CompactionError::Corrupt { .. }) => self.failed.insert(at),
             Err(CompactionError::Stopped(_) | CompactionError::Superseded) => false,
         }
     }
@@ -62,7 +62,7 @@ mod tests {
         TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition }
     }
 
-    fn no_room() -> Result<(), CompactionError> {
+    fn no_space() -> Result<(), CompactionError> {
         let source = io::Error::from_raw_os_error(rustix::io::Errno::NOSPC.raw_os_error());
         Err(CompactionError::Storage(StorageError {
             operation: "write",
@@ -90,9 +90,9 @@ mod tests {
     #[test]
     fn a_log_that_lacks_disk_space_does_not_delay_other_compactions() {
         let mut queue = CompactionQueue::default();
-        assert!(queue.end(at(2), &no_room()), "the others are looked at now");
+        assert!(queue.end(at(2), &no_space()), "the others are looked at now");
         assert_eq!(round(&mut queue, 3), [1, 0, 2]);
-        assert!(!queue.end(at(2), &no_room()), "it failed again: time has to pass");
+        assert!(!queue.end(at(2), &no_space()), "it failed again: time has to pass");
         assert!(queue.end(at(2), &Ok(())));
         assert_eq!(round(&mut queue, 3), [2, 1, 0]);
     }
@@ -103,7 +103,7 @@ mod tests {
         assert!(queue.begin(at(0)));
         let (path, source) =
             ("0.log".into(), raftsman_records::BatchError::CrcMismatch { base_offset: 7, stored: 1, computed: 2 });
-        assert!(queue.end(at(0), &Err(CompactionError::Damaged { path, offset: 7, source })));
+        assert!(queue.end(at(0), &Err(CompactionError::Corrupt { path, offset: 7, source })));
         assert!(queue.begin(at(0)));
     }
 }

@@ -32,7 +32,7 @@ pub(crate) struct Housekeeping {
     /// When the next deleted replica has to be removed, as of the last check.
     removal_at: Option<MonotonicTime>,
     /// The last answer of a controller whose session had passed when this was reported; at first the start.
-    reported_answer: MonotonicTime,
+    reported_response: MonotonicTime,
 }
 
 impl Housekeeping {
@@ -45,7 +45,7 @@ impl Housekeeping {
             expiration_at: now + core.config.producer_id_check_interval,
             copy_at: next_copy(core),
             removal_at: None,
-            reported_answer: core.contact.last_answer(),
+            reported_response: core.contact.last_response(),
         }
     }
 
@@ -127,11 +127,11 @@ impl Housekeeping {
 impl Housekeeping {
     /// Logs once that no controller answers.
     fn report_lost_contact(&mut self, core: &Core) {
-        let (now, last_answer) = (core.now(), core.contact.last_answer());
-        if last_answer == self.reported_answer || core.contact.is_live(now) || core.contact.is_listening(now) {
+        let (now, last_response) = (core.now(), core.contact.last_response());
+        if last_response == self.reported_response || core.contact.is_live(now) || core.contact.is_listening(now) {
             return;
         }
-        self.reported_answer = last_answer;
+        self.reported_response = last_response;
         let cause = match core.contact.is_behind() {
             true => "applying new metadata takes longer than the session timeout",
             false => "no controller has responded within the session timeout",

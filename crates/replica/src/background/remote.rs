@@ -10,8 +10,8 @@ use crate::partition::core::Core;
 use crate::partition::remote::Remote;
 
 /// The shortest and the longest pause after the controller has taken no change.
-const COMMIT_PAUSE_MIN: Duration = Duration::from_millis(20);
-const COMMIT_PAUSE_MAX: Duration = Duration::from_secs(1);
+const MIN_COMMIT_PAUSE: Duration = Duration::from_millis(20);
+const MAX_COMMIT_PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs until it is aborted, which ends all its work.
 pub(crate) async fn drive(core: Arc<Core>, remote: Arc<Remote>) {
@@ -33,20 +33,20 @@ async fn run_work(core: &Core, remote: &Arc<Remote>) {
 }
 
 async fn send_commits(core: &Core, remote: &Remote) {
-    let mut pause = COMMIT_PAUSE_MIN;
+    let mut pause = MIN_COMMIT_PAUSE;
     loop {
         remote.commits.wake.notified().await;
         let batches = remote.commits.take();
         let mut has_progress = batches.is_empty();
         for batch in batches {
-            let answer = core.link.alter_remote_logs(batch.requests()).await;
-            has_progress |= batch.answered(remote, &answer);
+            let response = core.link.alter_remote_logs(batch.requests()).await;
+            has_progress |= batch.responded(remote, &response);
         }
         if has_progress {
-            pause = COMMIT_PAUSE_MIN;
+            pause = MIN_COMMIT_PAUSE;
         } else {
             tokio::time::sleep(pause).await;
-            pause = (2 * pause).min(COMMIT_PAUSE_MAX);
+            pause = (2 * pause).min(MAX_COMMIT_PAUSE);
         }
     }
 }

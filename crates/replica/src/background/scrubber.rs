@@ -15,11 +15,11 @@ use crate::scrub::schedule::{ScrubProgress, rank};
 /// A broker that has just started needs its disks to catch up. A shorter interval shortens this.
 const STARTUP_DELAY: Duration = Duration::from_secs(300);
 /// The wall clock may jump while the thread sleeps.
-const SLEEP_MAX: Duration = Duration::from_secs(3600);
+const MAX_SLEEP: Duration = Duration::from_secs(3600);
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 /// After this many attempts at one segment, the pass continues with the next replica.
-const ATTEMPTS_MAX: usize = 10;
+const MAX_ATTEMPTS: usize = 10;
 /// The scrubber uses the disk for at most a fifth of the time.
 const YIELD_FACTOR: u32 = 4;
 
@@ -43,9 +43,9 @@ pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replic
     let started = Instant::now();
     while !directory.is_offline() {
         let settings = core.scrubber.settings();
-        let wait = settings.interval.map_or(SLEEP_MAX, |interval| {
+        let wait = settings.interval.map_or(MAX_SLEEP, |interval| {
             let delay = STARTUP_DELAY.min(interval).saturating_sub(started.elapsed());
-            progress.due_in(core.wall_time(), interval).max(delay).min(SLEEP_MAX)
+            progress.due_in(core.wall_time(), interval).max(delay).min(MAX_SLEEP)
         });
         if !core.scrubber.sleep(settings, wait) {
             return;
@@ -122,7 +122,7 @@ impl<'a> Pass<'a> {
                     is_intact = false;
                     next
                 }
-                Err(ScrubError::Retry(_)) if attempts < ATTEMPTS_MAX => {
+                Err(ScrubError::Retry(_)) if attempts < MAX_ATTEMPTS => {
                     self.sleep(RETRY_BACKOFF)?;
                     continue;
                 }

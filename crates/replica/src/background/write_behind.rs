@@ -13,8 +13,8 @@ use crate::partition::core::{Core, Directory};
 
 /// One step writes up to this many logs or bytes, and a pause follows. If everything were written at
 /// once, the journal's writes would wait behind it.
-const STEP_LOGS_MAX: usize = 8;
-const STEP_BYTES_MAX: usize = 256 << 10;
+const MAX_STEP_LOGS: usize = 8;
+const MAX_STEP_BYTES: usize = 256 << 10;
 const PAUSE: Duration = Duration::from_millis(2);
 
 /// One turn of a journal.
@@ -43,12 +43,12 @@ impl WriteBehind {
     /// Returns whether there is more to do.
     pub fn step(&mut self) -> bool {
         // Half of the files, so that the flushes have the others.
-        let has_room = self.unsynced.len() < self.directory.flushed_together_max() / 2;
+        let has_space = self.unsynced.len() < self.directory.flushed_together_max() / 2;
         // Read before `is_offline`: a failed close takes the directory offline, then drops the pin.
         let is_pinned = self.directory.journal_pin.try_lock().is_none();
         let has_worked = match () {
             () if self.directory.is_offline() => return false,
-            () if has_room && !self.unwritten.is_empty() => self.write_some(),
+            () if has_space && !self.unwritten.is_empty() => self.write_some(),
             () if !self.unsynced.is_empty() => self.sync(),
             () if is_pinned => false,
             () => {
@@ -67,8 +67,8 @@ impl WriteBehind {
 
     fn write_some(&mut self) -> bool {
         let (mut logs, mut bytes) = (0, 0);
-        while logs < STEP_LOGS_MAX
-            && bytes < STEP_BYTES_MAX
+        while logs < MAX_STEP_LOGS
+            && bytes < MAX_STEP_BYTES
             && let Some(partition) = self.unwritten.pop()
         {
             let Ok(ticket) = partition.begin_sync(&self.directory) else { return false };

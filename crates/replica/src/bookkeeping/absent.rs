@@ -13,7 +13,7 @@ use crate::partition::core::Directory;
 use crate::requests::unavailable::ReplicaUnavailable;
 
 /// A replica whose log is damaged below the flushed offset or cannot be converted.
-pub(crate) struct DamagedReplica {
+pub(crate) struct CorruptReplica {
     pub directory: Arc<Directory>,
     pub path: PathBuf,
     /// Whether its files are fine, but have old messages that cannot be converted. They are kept

@@ -44,7 +44,7 @@ impl ReplicaManager {
     /// broker has no in-sync replica. Never waits for a disk.
     pub async fn consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
         let (image, me) = (self.inner.core.image(), self.inner.core.me());
-        let mut answers = vec![None; positions.len()];
+        let mut responses = vec![None; positions.len()];
         let (mut here, mut replicas) = (Vec::new(), Vec::new());
         let mut elsewhere = BTreeMap::<BrokerId, Vec<usize>>::new();
         for (index, (at, offset)) in positions.iter().enumerate() {
@@ -68,10 +68,10 @@ impl ReplicaManager {
         let (own, others) = tokio::join!(own, join_all(others));
         for (indexes, lag) in others.into_iter().chain([(&here, own)]) {
             for (index, lag) in indexes.iter().zip(lag) {
-                answers[*index] = lag;
+                responses[*index] = lag;
             }
         }
-        answers
+        responses
     }
 
     /// Like [`consumer_lag`](Self::lag), from this broker's replicas only.
@@ -85,7 +85,7 @@ impl ReplicaManager {
         if positions.is_empty() {
             return nothing;
         }
-        let (sender, answered) = oneshot::channel();
+        let (sender, responded) = oneshot::channel();
         let inner = Arc::downgrade(&self.inner);
         let manager = self.clone();
         let measure = move || {
@@ -103,7 +103,7 @@ impl ReplicaManager {
         };
         tokio::task::spawn_blocking(|| contain("measuring consumer lag", measure));
         // Without an answer the broker is stopping, or measuring has panicked.
-        answered.await.unwrap_or(nothing)
+        responded.await.unwrap_or(nothing)
     }
 
     /// Measures the positions. Also returns the first unread records whose times are not in memory.

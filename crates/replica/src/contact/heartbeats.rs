@@ -8,7 +8,7 @@ use tokio::sync::Notify;
 
 /// The active controller's answer to a heartbeat.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct HeartbeatAnswer {
+pub struct HeartbeatOutcome {
     /// Whether the controller has fenced this broker.
     pub fenced: bool,
     /// The version of the metadata that the controller has committed; 0 if it does not say.
@@ -52,9 +52,9 @@ impl Contact {
     }
 
     /// Records the controller's answer to a heartbeat that was sent at `sent`.
-    pub fn heartbeat_answered(&self, sent: MonotonicTime, answer: &HeartbeatAnswer) {
-        self.unclean_default.store(answer.unclean_leader_election.unwrap_or(true), Ordering::Relaxed);
-        self.change(|rule| rule.heartbeat_answered(sent, answer.metadata_version));
+    pub fn on_heartbeat_response(&self, sent: MonotonicTime, response: &HeartbeatOutcome) {
+        self.unclean_default.store(response.unclean_leader_election.unwrap_or(true), Ordering::Relaxed);
+        self.change(|rule| rule.on_heartbeat_response(sent, response.metadata_version));
     }
 
     /// Records that the replicas have applied this version of the metadata.
@@ -80,7 +80,7 @@ impl Contact {
 
     /// The send time of the last heartbeat whose answer counted as contact; before that, the start
     /// time.
-    pub fn last_answer(&self) -> MonotonicTime {
+    pub fn last_response(&self) -> MonotonicTime {
         self.rule.lock().last()
     }
 
@@ -108,9 +108,9 @@ impl Contact {
     /// leaders. librdkafka might ask the very broker that is paused, and would then wait until that
     /// broker continues.
     pub fn may_wait(&self, now: MonotonicTime, confirmation: FollowerConfirmation) -> bool {
-        let (rule, patience) = (self.rule.lock(), self.session_timeout / 2);
-        let is_backed = confirmation.lasts(now, self.session_timeout + patience) && !rule.is_deposed();
-        now <= rule.live_until() + patience || rule.is_listening(now) || is_backed
+        let (rule, max_wait) = (self.rule.lock(), self.session_timeout / 2);
+        let is_backed = confirmation.lasts(now, self.session_timeout + max_wait) && !rule.is_deposed();
+        now <= rule.live_until() + max_wait || rule.is_listening(now) || is_backed
     }
 
     /// Whether unclean elections are allowed for topics without that setting in the metadata, as
@@ -144,7 +144,7 @@ impl Contact {
     }
 
     /// Wakes the waiters after a follower has answered a probe.
-    pub fn probe_answered(&self) {
+    pub fn on_probe_response(&self) {
         self.news.notify_waiters();
     }
 

@@ -79,7 +79,7 @@ pub(crate) struct Directory<O: DirectoryOwner> {
 const OPEN_FILES_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// This many logs may be flushed together even if the limit of open files is low. With this many,
 /// one sync of the whole volume costs little per log.
-const FLUSHED_TOGETHER_MIN: usize = 16;
+const MIN_FLUSHED_TOGETHER: usize = 16;
 
 /// The offsets of all replicas in a directory, as written to its checkpoint files.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -100,7 +100,7 @@ impl<O: DirectoryOwner> Directory<O> {
             flushes: FlushQueue::default(),
             turns: TurnSchedule::default(),
             journal_pin: Mutex::default(),
-            disk: DiskWatch::new(owner.config().disk_patience),
+            disk: DiskWatch::new(owner.config().disk_stall_timeout),
             is_compared: AtomicBool::new(false),
             generation: Generation::new(generation),
             checkpointed: Mutex::default(),
@@ -219,12 +219,12 @@ impl<O: DirectoryOwner> Directory<O> {
     /// Deleted replicas are removed, on this thread, rather than that a write is refused.
     fn check_space_for(&self, bytes: usize) -> SpaceLevel {
         let permit = || self.owner.upgrade()?.deletion_permit();
-        let make_room = || {
+        let make_space = || {
             !self.is_offline()
-                && (self.kept.make_room(&self.files, &self.retired, permit)
+                && (self.kept.make_space(&self.files, &self.retired, permit)
                     || self.quarantine.release(&self.files, &self.retired, |entry| entry.is_redundant))
         };
-        self.space.check(&**self.files.file_system(), &self.path, bytes, &make_room)
+        self.space.check(&**self.files.file_system(), &self.path, bytes, &make_space)
     }
 
     /// Records that a write failed because the disk is full. Nothing was left half-written, and the
@@ -256,7 +256,7 @@ impl<O: DirectoryOwner> Directory<O> {
     /// How many logs may be flushed together. Each keeps its files open until all are synced.
     pub fn flushed_together_max(&self) -> usize {
         let bound = self.files.file_system().open_files().map_or(usize::MAX, |files| files.limit() / 2);
-        bound.max(FLUSHED_TOGETHER_MIN)
+        bound.max(MIN_FLUSHED_TOGETHER)
     }
 
     /// Handles a failed change of a log: the disk is full, too many files are open, or the disk is

@@ -51,7 +51,7 @@ impl KeptReplicas {
 
     /// Frees some of the room that deleted replicas take: first that of retired ones, then that of the
     /// topic that was deleted first. Returns false if there is nothing left to remove.
-    pub fn make_room(
+    pub fn make_space(
         &self,
         files: &LogDirectory,
         retired: &RetiredReplicas,

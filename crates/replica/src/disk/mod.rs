@@ -31,4 +31,4 @@ pub(crate) fn log_sync_error(outcome: std::io::Result<()>) {
 
 /// A read may need an index entry, a batch header and the batches from the disk. If it needs more
 /// than this many reads, the data does not stay in the page cache, and the read waits for the disk.
-pub(crate) const COLD_READS_MAX: usize = 6;
+pub(crate) const MAX_COLD_READS: usize = 6;

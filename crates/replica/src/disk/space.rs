@@ -84,14 +84,14 @@ impl DiskSpace {
     /// Checks the volume. If its free space cannot be read, the last result stays: a write that
     /// fails will show that the disk is full.
     ///
-    /// While a write of `bytes` would come close to the reserve, `make_room` is called until it returns
+    /// While a write of `bytes` would come close to the reserve, `make_space` is called until it returns
     /// false.
     pub fn check(
         &self,
         fs: &dyn FileSystem,
         directory: &Path,
         bytes: usize,
-        make_room: &dyn Fn() -> bool,
+        make_space: &dyn Fn() -> bool,
     ) -> SpaceLevel {
         let (space, reserve) = loop {
             let space = match fs.space(directory) {
@@ -103,7 +103,7 @@ impl DiskSpace {
             };
             let reserve = self.reserve_of(space.total);
             let margin = (reserve / 10).max((space.total / MARGIN_PART).min(CHECK_EVERY_BYTES));
-            if space.free >= reserve + margin + bytes as u64 || !make_room() {
+            if space.free >= reserve + margin + bytes as u64 || !make_space() {
                 break (space, reserve);
             }
         };

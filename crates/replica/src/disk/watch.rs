@@ -7,7 +7,7 @@ use raftsman_types::MonotonicTime;
 use crate::disk::writes::{DiskWrites, PendingWrite};
 
 /// The longest time that a disk has to work normally after a stall before it is trusted again.
-const PROBATION_MAX: Duration = Duration::from_secs(30);
+const MAX_PROBATION: Duration = Duration::from_secs(30);
 /// A disk counts as hung after this many times the patience. Failing a directory cannot be undone
 /// without a restart, so it takes longer than fencing.
 const HUNG_FACTOR: u32 = 5;
@@ -15,7 +15,7 @@ const HUNG_FACTOR: u32 = 5;
 /// Detects a log directory's disk that has stopped answering. It is told when a write begins and
 /// ends, and when a group commit begins, makes progress and ends.
 ///
-/// A disk without any progress for `patience` counts as stalled, because acks wait for it on a
+/// A disk without any progress for `max_wait` counts as stalled, because acks wait for it on a
 /// leader and on every in-sync follower. It counts as stalled until it has worked normally for as
 /// long as the stall lasted. Otherwise a disk that stalls again and again would take its replicas
 /// offline each time.
@@ -24,7 +24,7 @@ const HUNG_FACTOR: u32 = 5;
 /// means that this process was paused (or sent no heartbeats, and is fenced for that).
 #[derive(Debug)]
 pub(crate) struct DiskWatch {
-    patience: Duration,
+    max_wait: Duration,
     state: Mutex<WatchState>,
     writes: DiskWrites,
 }
@@ -42,7 +42,7 @@ struct WatchState {
     /// Until then the disk still counts as stalled, although it works again.
     on_probation_until: Option<MonotonicTime>,
     was_stalled: bool,
-    /// Whether an operation had been waiting for `patience` at the last check.
+    /// Whether an operation had been waiting for `max_wait` at the last check.
     is_unresponsive: bool,
     /// Since when a checkpoint is being written, if it is watched.
     checkpoint_since: Option<MonotonicTime>,
@@ -58,9 +58,9 @@ impl WatchState {
 }
 
 impl DiskWatch {
-    /// `patience` is how long one step may take.
-    pub fn new(patience: Duration) -> DiskWatch {
-        DiskWatch { patience, state: Mutex::default(), writes: DiskWrites::new() }
+    /// `max_wait` is how long one step may take.
+    pub fn new(max_wait: Duration) -> DiskWatch {
+        DiskWatch { max_wait, state: Mutex::default(), writes: DiskWrites::new() }
     }
 
     /// Registers a write, until the returned value is dropped.
@@ -84,7 +84,7 @@ impl DiskWatch {
         let Some(since) = state.waits_since.replace(now) else { return };
         self.notice_gap(&mut state, now);
         let took = state.waited(since, now);
-        if took >= self.patience {
+        if took >= self.max_wait {
             state.on_probation_until = Some(now + self.probation(took));
         }
     }
@@ -118,19 +118,19 @@ impl DiskWatch {
     pub fn is_hung(&self, now: MonotonicTime, longest_call: Duration) -> bool {
         let state = self.state.lock();
         let waiting = [state.waits_since, state.checkpoint_since, state.stuck_since].into_iter().flatten();
-        waiting.map(|since| state.waited(since, now)).fold(longest_call, Duration::max) >= self.patience * HUNG_FACTOR
+        waiting.map(|since| state.waited(since, now)).fold(longest_call, Duration::max) >= self.max_wait * HUNG_FACTOR
     }
 
     /// Notices a gap between checks that is so long that this process must have been paused.
     fn notice_gap(&self, state: &mut WatchState, now: MonotonicTime) {
-        if state.checked_at.is_some_and(|checked_at| now.since(checked_at) >= self.patience) {
+        if state.checked_at.is_some_and(|checked_at| now.since(checked_at) >= self.max_wait) {
             state.resumed_at = Some(now);
         }
     }
 
     /// How long the disk has to work normally after a stall.
     fn probation(&self, took: Duration) -> Duration {
-        took.clamp(self.patience, PROBATION_MAX.max(self.patience))
+        took.clamp(self.max_wait, MAX_PROBATION.max(self.max_wait))
     }
 
     /// Whether the replicas on this disk should not be relied on now. Logs every change.
@@ -141,7 +141,7 @@ impl DiskWatch {
         let waited = state.waits_since.map_or(Duration::ZERO, |since| state.waited(since, now));
         let oldest_write = self.writes.oldest();
         let written_for = oldest_write.map_or(Duration::ZERO, |since| state.waited(since, now));
-        let write_is_stuck = written_for >= self.patience;
+        let write_is_stuck = written_for >= self.max_wait;
         if let Some(since) = oldest_write.filter(|_| write_is_stuck) {
             state.stuck_since = Some(since);
         } else if let Some(since) = state.stuck_since.take() {
@@ -150,7 +150,7 @@ impl DiskWatch {
         }
         self.writes.set_stuck(write_is_stuck);
         let waited = waited.max(written_for);
-        let stalls = waited >= self.patience;
+        let stalls = waited >= self.max_wait;
         state.is_unresponsive = stalls;
         let stalled = stalls || state.on_probation_until.is_some_and(|until| now < until);
         if stalled != std::mem::replace(&mut state.was_stalled, stalled) {
@@ -174,7 +174,7 @@ impl DiskWatch {
 mod tests {
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(2);
+    const WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 
     fn at(ms: u64) -> MonotonicTime {
         MonotonicTime::from_millis(ms)
@@ -191,7 +191,7 @@ mod tests {
 
     #[test]
     fn one_long_step_is_a_stall_and_many_short_ones_are_not() {
-        let watch = DiskWatch::new(PATIENCE);
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
         watch.flush_began(at(0));
         for step in 1..10 {
             assert!(!is_stalled(&watch, step * 1500));
@@ -206,7 +206,7 @@ mod tests {
 
     #[test]
     fn a_blocked_write_is_a_stall_like_a_blocked_flush() {
-        let watch = DiskWatch::new(PATIENCE);
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
         let write = watch.begin_write(at(0));
         assert!(!is_stalled(&watch, 1999));
         assert!(!watch.is_write_stuck());
@@ -224,7 +224,7 @@ mod tests {
 
     #[test]
     fn a_disk_is_trusted_again_after_working_for_as_long_as_it_stalled() {
-        let watch = DiskWatch::new(PATIENCE);
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
         watch.flush_began(at(0));
         assert!(is_stalled(&watch, 4900));
         watch.flush_ended(at(5000));
@@ -244,12 +244,12 @@ mod tests {
     #[test]
     fn a_disk_is_hung_long_after_it_has_stalled() {
         let is_hung = |watch: &DiskWatch, ms| (is_stalled(watch, ms), watch.is_hung(at(ms), Duration::ZERO));
-        let watch = DiskWatch::new(PATIENCE);
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
         watch.flush_began(at(0));
         assert_eq!([is_hung(&watch, 9999), is_hung(&watch, 10_000)], [(true, false), (true, true)]);
-        assert!(DiskWatch::new(PATIENCE).is_hung(at(0), HUNG_FACTOR * PATIENCE));
+        assert!(DiskWatch::new(WAIT_TIMEOUT).is_hung(at(0), HUNG_FACTOR * WAIT_TIMEOUT));
 
-        let watch = DiskWatch::new(PATIENCE);
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
         watch.set_checkpoint_since(Some(at(0)));
         assert_eq!([is_hung(&watch, 9999), is_hung(&watch, 10_000)], [(false, false), (false, true)]);
         watch.is_stalled(at(60_000), Path::new("data"));
@@ -258,7 +258,7 @@ mod tests {
 
     #[test]
     fn a_pause_of_the_process_does_not_count_as_a_stalled_disk() {
-        let watch = DiskWatch::new(PATIENCE);
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
         assert!(!is_stalled(&watch, 100));
         watch.flush_began(at(110));
         let write = watch.begin_write(at(110));

@@ -92,7 +92,7 @@ impl ReplicaManager {
 fn fail_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
     let (began, generation) = (core.now(), other.generation.stored());
     other.advance_generation(core);
-    let works = other.generation.stored() > generation && core.now().since(began) < core.config.disk_patience;
+    let works = other.generation.stored() > generation && core.now().since(began) < core.config.disk_stall_timeout;
     if works && hung.is_hung(core.now()) {
         hung.fail(core, &format!("its disk hangs, while the disk of {} responds", other.path.display()));
     }

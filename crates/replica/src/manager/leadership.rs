@@ -6,7 +6,7 @@ use std::time::Instant;
 use raftsman_types::{MonotonicTime, TopicIdPartition};
 
 use crate::ReplicaManager;
-use crate::contact::heartbeats::HeartbeatAnswer;
+use crate::contact::heartbeats::HeartbeatOutcome;
 use crate::partition::Partition;
 use crate::partition::core::Core;
 
@@ -14,9 +14,9 @@ impl ReplicaManager {
     /// Records the controller's answer to a heartbeat that was sent at `sent`. This broker is
     /// certain of its leaderships for one session from then on. Returns whether the answer counts
     /// as contact. It does not if the broker was fenced and its metadata does not show that yet.
-    pub fn controller_heard(&self, sent: Instant, answer: &HeartbeatAnswer) -> bool {
+    pub fn controller_heard(&self, sent: Instant, response: &HeartbeatOutcome) -> bool {
         let core = &self.inner.core;
-        core.controller_heard(core.now() - sent.elapsed(), answer)
+        core.controller_heard(core.now() - sent.elapsed(), response)
     }
 
     /// Whether a controller answered within a session.
@@ -62,21 +62,21 @@ impl ReplicaManager {
         }
         if core.contact.detect_pause(core.now()) {
             core.followers.probe();
-            self.probe_answered();
+            self.on_probe_response();
         }
         core.contact.is_listening(core.now())
     }
 
     /// Handles a follower's answer to a probe. If all leaders here are then confirmed, the wait
     /// after a pause ends.
-    pub(crate) fn probe_answered(&self) {
+    pub(crate) fn on_probe_response(&self) {
         let core = self.core();
         if core.contact.is_listening(core.now())
             && self.inner.replicas().iter().all(|partition| !partition.has_lost_leadership())
         {
             core.contact.stop_listening();
         }
-        core.contact.probe_answered();
+        core.contact.on_probe_response();
     }
 
     /// While no controller answers, a leader may have been replaced within the last session. Wait

@@ -42,8 +42,8 @@ impl ReplicaManager {
     /// Measures all online replicas, except those whose disk does not answer. Takes the lock of
     /// each replica in turn, so do not call it on a thread that serves clients.
     pub fn measure(&self) -> Vec<ReplicaMeasures> {
-        let answers = |partition: &Arc<Partition>| !partition.directory().is_write_stuck();
-        self.inner.replicas().iter().filter(|partition| answers(partition)).filter_map(|p| p.measure()).collect()
+        let responds = |partition: &Arc<Partition>| !partition.directory().is_write_stuck();
+        self.inner.replicas().iter().filter(|partition| responds(partition)).filter_map(|p| p.measure()).collect()
     }
 
     /// What the metadata says about this broker's partitions.

@@ -23,7 +23,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, To
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::bookkeeping::absent::{AbsentReplicas, DamagedReplica};
+use crate::bookkeeping::absent::{AbsentReplicas, CorruptReplica};
 use crate::bookkeeping::awaited::AwaitedReplicas;
 use crate::bookkeeping::leaderless::LeaderlessLogs;
 use crate::bookkeeping::record_times::RecordTimes;
@@ -57,7 +57,7 @@ pub(crate) struct Replicas {
     pub partitions: RwLock<HashMap<TopicIdPartition, Arc<Partition>>>,
     /// Replicas whose logs are damaged below the flushed offset. They are copied again from their
     /// leaders, if the metadata allows it.
-    pub damaged: Mutex<BTreeMap<TopicIdPartition, DamagedReplica>>,
+    pub corrupt: Mutex<BTreeMap<TopicIdPartition, CorruptReplica>>,
     pub absent: AbsentReplicas,
     /// Replicas that move between the log directories.
     pub moves: Arc<Moves>,
@@ -129,8 +129,8 @@ pub(crate) struct PublishState {
 impl ReplicaManager {
     /// Replicas that are damaged below the flushed offset. This broker must not claim them when it
     /// registers.
-    pub fn damaged(&self) -> Vec<TopicIdPartition> {
-        self.inner.damaged.lock().keys().copied().collect()
+    pub fn corrupt(&self) -> Vec<TopicIdPartition> {
+        self.inner.corrupt.lock().keys().copied().collect()
     }
 
     /// How many replicas have not been in sync since this broker started; `None` until it knows its

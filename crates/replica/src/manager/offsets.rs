@@ -11,7 +11,7 @@ use crate::partition::Partition;
 use crate::{FetchError, ListedOffset, OffsetReader, ReplicaManager};
 
 /// The longest wait for the bucket, whatever a setting says.
-const BUCKET_PATIENCE_MAX: Duration = Duration::from_secs(3600);
+const MAX_BUCKET_TIMEOUT: Duration = Duration::from_secs(3600);
 
 impl ReplicaManager {
     /// Completes when all records that producers were told are written have been committed, when
@@ -46,7 +46,7 @@ impl ReplicaManager {
     pub fn bucket_deadline(&self, timeout: Option<Duration>) -> Instant {
         let core = &self.inner.core;
         let configured = || core.remote.as_ref().map(|remote| remote.lookup_timeout(&core.image(), core.me()));
-        Instant::now() + timeout.or_else(configured).unwrap_or_default().min(BUCKET_PATIENCE_MAX)
+        Instant::now() + timeout.or_else(configured).unwrap_or_default().min(MAX_BUCKET_TIMEOUT)
     }
 
     /// Like [`listed`](ReplicaManager::listed), with a deadline for the bucket.

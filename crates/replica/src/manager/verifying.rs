@@ -16,7 +16,7 @@ use crate::{Corruption, RepairStatus, ReplicaManager};
 
 /// A call opens no further segment after this time.
 const CALL_DURATION: Duration = Duration::from_secs(1);
-const DIGESTS_MAX: i64 = 64;
+const MAX_DIGESTS: i64 = 64;
 
 /// The next part of a replica to verify.
 #[derive(Debug, Clone)]
@@ -245,7 +245,7 @@ impl Verified {
         *expected = header.next_offset();
         if step.compared.contains(&header.last_offset()) {
             let part = header.last_offset().saturating_sub(step.compared.start) / step.offsets_per_digest.max(1);
-            let part = part.min(DIGESTS_MAX - 1) as usize;
+            let part = part.min(MAX_DIGESTS - 1) as usize;
             self.digests.resize(self.digests.len().max(part + 1), 0);
             let identity = i128::from(header.base_offset) << 32 | i128::from(header.crc);
             self.digests[part] = self.digests[part].wrapping_add(crc32c(&identity.to_be_bytes()).into());

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use raftsman_types::{DirectoryId, MonotonicTime};
 
-use crate::disk::COLD_READS_MAX;
+use crate::disk::MAX_COLD_READS;
 use crate::disk::recorded_directory;
 use crate::moves::Moves;
 use crate::partition::core::{Core, Directory};
 use crate::partition::{CopyError, CopyRead, LogVersion, Partition};
 
 /// The most bytes that one step copies.
-const STEP_BYTES_MAX: usize = 1 << 20;
+const MAX_STEP_BYTES: usize = 1 << 20;
 /// A copy is flushed each time it has grown by this much, so that its end is flushed quickly.
 const FLUSH_BYTES: usize = 32 << 20;
 /// The pause while the quota is used up.
@@ -119,7 +119,7 @@ impl DirectoryMove {
             return Ok(Some(THROTTLED));
         }
         let from = self.copy.log_end().end;
-        match self.read(from, allowance.min(STEP_BYTES_MAX), version)? {
+        match self.read(from, allowance.min(MAX_STEP_BYTES), version)? {
             CopyRead::Changed => Ok(Some(Duration::ZERO)),
             // The records are still not in memory after several loads.
             CopyRead::Cold(_) => {
@@ -144,7 +144,7 @@ impl DirectoryMove {
     /// Reads from the replica's log. Records that are not in memory are loaded first, without
     /// holding the replica's lock.
     fn read(&self, from: i64, max_bytes: usize, version: LogVersion) -> Result<CopyRead, CopyError> {
-        for _ in 0..COLD_READS_MAX {
+        for _ in 0..MAX_COLD_READS {
             match self.replica.read_for_copy(from, max_bytes, version, false)? {
                 CopyRead::Cold(cold) if cold.load() => {}
                 CopyRead::Cold(_) => break,

@@ -21,7 +21,7 @@ use crate::partition::core::{Core, Directory};
 use crate::partition::{CopyError, Partition};
 
 /// The most entries in `MovesState::chosen`.
-const CHOSEN_MAX: usize = 100_000;
+const MAX_CHOSEN: usize = 100_000;
 
 /// All moves between the log directories of this broker.
 #[derive(Default)]
@@ -94,7 +94,7 @@ impl Moves {
     /// are stored.
     pub fn choose(&self, replica: TopicPartition, directory: DirectoryId) -> bool {
         let mut state = self.state.lock();
-        let is_allowed = state.chosen.len() < CHOSEN_MAX || state.chosen.contains_key(&replica);
+        let is_allowed = state.chosen.len() < MAX_CHOSEN || state.chosen.contains_key(&replica);
         if is_allowed {
             state.chosen.insert(replica, directory);
         }
@@ -181,7 +181,7 @@ impl Moves {
                 );
                 if let CopyError::Target(LogError::Storage(storage)) = error
                     && !storage.is_transient()
-                    && !storage.is_damage()
+                    && !storage.is_corruption()
                 {
                     to.fail(core, storage);
                 }

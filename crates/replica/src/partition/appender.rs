@@ -60,7 +60,7 @@ impl Appender {
         accepts_legacy: bool,
         inspect: Option<Inspect<'_>>,
     ) -> Result<ValidBatch, AppendError> {
-        self.partition.check_not_mirrored(&self.settings).inspect_err(|_| self.count_refusal())?;
+        self.partition.check_not_mirrored(&self.settings).inspect_err(|_| self.count_rejection())?;
         let directory = self.partition.directory();
         let bytes = match directory.has_space(records.len(), true) {
             true => self.settings.validate(records, accepts_legacy, self.partition.core.wall_time(), inspect),
@@ -71,7 +71,7 @@ impl Appender {
     }
 
     /// Counts a batch that the caller refuses among the topic's failed writes.
-    pub fn count_refusal(&self) {
+    pub fn count_rejection(&self) {
         self.partition.traffic.failed_writes.add(1);
     }
 

@@ -180,7 +180,7 @@ fn check_origin(log: &Log, epoch: LeaderEpoch, origin: AppendOrigin, records: &B
         // Another broker may have led in between, and the coordinator's decision does not consider
         // what it wrote.
         AppendOrigin::Coordinator(known) if known != epoch => Err(AppendError::NotLeaderOrFollower),
-        AppendOrigin::ClientAfterRefusal if !log.knows_producer_of(records) => Err(gap()),
+        AppendOrigin::ClientAfterRejection if !log.knows_producer_of(records) => Err(gap()),
         AppendOrigin::Transaction(batch) => check_transaction(log, epoch, batch, records, gap),
         _ => Ok(()),
     }
@@ -197,7 +197,7 @@ fn check_transaction(
 ) -> Result<(), AppendError> {
     let Ok(header) = BatchHeader::parse(records) else { return Ok(()) };
     let id = header.producer_id;
-    if batch.follows_refusal && !log.knows_producer_of(records) {
+    if batch.follows_rejection && !log.knows_producer_of(records) {
         return Err(gap());
     }
     if log.has_open_transaction(id, header.producer_epoch) {

@@ -196,7 +196,7 @@ impl Partition {
     /// disk failed. Otherwise the log is as good as before.
     fn compaction_failed(&self, error: &CompactionError) {
         match error {
-            CompactionError::Damaged { path, offset, .. } => {
+            CompactionError::Corrupt { path, offset, .. } => {
                 self.report_corruption(raftsman_log::segment_base_offset(path).unwrap_or(*offset), &error.to_string());
             }
             CompactionError::Storage(error) if error.is_out_of_files() => {
@@ -205,7 +205,7 @@ impl Partition {
             CompactionError::Storage(error) if error.is_out_of_space() => {
                 tracing::warn!(partition = %self.name(), "cannot compact the log while the disk is full: {error}");
             }
-            CompactionError::Storage(error) if error.is_damage() => {
+            CompactionError::Storage(error) if error.is_corruption() => {
                 self.report_corrupt_index(error);
             }
             // The topic was deleted.
@@ -222,7 +222,9 @@ impl Partition {
     /// later.
     fn handle_log_error(&self, error: LogError) -> CompactionError {
         match error {
-            LogError::Storage(error) if error.is_transient() || error.is_damage() => CompactionError::Storage(error),
+            LogError::Storage(error) if error.is_transient() || error.is_corruption() => {
+                CompactionError::Storage(error)
+            }
             error => {
                 self.directory().fail(&self.core, &error);
                 CompactionError::Superseded

@@ -13,15 +13,15 @@ use raftsman_rpc::replica::BatchIdentity;
 use raftsman_types::{LeaderEpoch, Offset};
 
 use super::{Availability, Partition, ReplicaState, Role};
-use crate::disk::COLD_READS_MAX;
+use crate::disk::MAX_COLD_READS;
 use crate::incidents::Incident;
 
 /// The most epochs by which the controller is asked to raise a leader epoch. It writes a record for
 /// each one.
-const EPOCHS_BEHIND_MAX: i32 = 100_000;
+const MAX_EPOCHS_BEHIND: i32 = 100_000;
 
 /// The most batches that are remembered. Followers may wait for different ones at the same time.
-const KNOWN_MAX: usize = 8;
+const MAX_KNOWN: usize = 8;
 
 /// The log's generation, its number of cuts, and the offset after the record that was asked for.
 type BatchKey = (u64, u64, Offset);
@@ -55,7 +55,7 @@ impl Partition {
     pub(super) fn request_higher_epoch(self: &Arc<Self>, state: &mut ReplicaState) {
         let (log_epoch, epoch) = (state.latest_epoch(), state.leader_epoch);
         let example = || format!("{} with epoch {log_epoch} in the log", self.name());
-        if log_epoch.0.saturating_sub(epoch.0) > EPOCHS_BEHIND_MAX {
+        if log_epoch.0.saturating_sub(epoch.0) > MAX_EPOCHS_BEHIND {
             return self.core.incident_in(self.at, Incident::LeaderEpochFarBehindLog, example);
         }
         self.core.incident_in(self.at, Incident::LeaderEpochBehindLog, example);
@@ -96,7 +96,7 @@ impl Partition {
     }
 
     fn load_batch_before(&self, end: Offset, mut cold: ColdRead) {
-        for _ in 0..COLD_READS_MAX {
+        for _ in 0..MAX_COLD_READS {
             if !cold.load() {
                 break;
             }
@@ -152,7 +152,7 @@ impl Partition {
         let header = read.and_then(|read| BatchHeader::parse(read.chunks.first()?).ok());
         let identity = header.filter(|header| header.base_offset < end).as_ref().and_then(identity);
         let key = state.batch_key(end);
-        state.batches.known.truncate(KNOWN_MAX - 1);
+        state.batches.known.truncate(MAX_KNOWN - 1);
         state.batches.known.insert(0, (key, identity));
         identity
     }

@@ -7,7 +7,7 @@ use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, WallTime};
 
 use crate::activity::Activity;
-use crate::contact::heartbeats::{Contact, HeartbeatAnswer};
+use crate::contact::heartbeats::{Contact, HeartbeatOutcome};
 use crate::contact::link::ControllerLink;
 use crate::corruption::Findings;
 use crate::disk::directory::{self, DirectoryOwner};
@@ -140,16 +140,16 @@ impl Core {
     /// answer counts as contact. It does not if the controller has fenced this broker and the
     /// metadata here does not show that yet: other brokers may already lead this broker's
     /// partitions.
-    pub fn controller_heard(&self, sent: MonotonicTime, answer: &HeartbeatAnswer) -> bool {
+    pub fn controller_heard(&self, sent: MonotonicTime, response: &HeartbeatOutcome) -> bool {
         let believes = |image: &MetadataImage| {
             let registration = image.broker(self.me()).filter(|r| r.broker_epoch == self.broker_epoch());
             registration.is_some_and(|registration| registration.state != BrokerState::Fenced)
         };
-        let is_behind = answer.fenced && believes(&self.image.read());
+        let is_behind = response.fenced && believes(&self.image.read());
         if is_behind {
             self.contact.depose()
         } else {
-            self.contact.heartbeat_answered(sent, answer)
+            self.contact.on_heartbeat_response(sent, response)
         }
         !is_behind
     }

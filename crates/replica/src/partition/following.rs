@@ -106,29 +106,29 @@ impl Partition {
 
     /// Handles the leader's answer to a subscription, or its new watermarks. Returns whether the
     /// follower needs a tick.
-    pub fn subscription_state(self: &Arc<Self>, stream: &Arc<FetchStream>, answer: pb::SubscriptionState) -> bool {
-        use pb::subscription_state::State as Answer;
+    pub fn subscription_state(self: &Arc<Self>, stream: &Arc<FetchStream>, response: pb::SubscriptionState) -> bool {
+        use pb::subscription_state::State as Reply;
         let mut state = self.state.lock();
         if !state.follows_over(stream) {
             return false;
         }
-        let subscription = answer.subscription;
+        let subscription = response.subscription;
         let mut producers = None;
-        let event = match answer.state {
-            Some(Answer::Diverging(diverging)) => {
+        let event = match response.state {
+            Some(Reply::Diverging(diverging)) => {
                 let (epoch, leader_end) = (LeaderEpoch(diverging.epoch), diverging.end_offset);
                 FollowerEvent::Diverging { subscription, leader_end, own: state.log.end_offset_for(epoch) }
             }
-            Some(Answer::Refused(refused)) => {
+            Some(Reply::Rejected(rejected)) => {
                 let end = state.log.log_end_offset();
                 if let Role::Follower(follower) = &mut state.role {
-                    follower.is_behind_compaction = refused.compacted_upto.is_none_or(|upto| end <= upto);
+                    follower.is_behind_compaction = rejected.compacted_upto.is_none_or(|upto| end <= upto);
                 }
-                producers = Some(refused.producers);
-                let (error, log_start_offset) = (error_code(refused.error_code), refused.log_start_offset);
-                FollowerEvent::Refused { subscription, error, log_start_offset }
+                producers = Some(rejected.producers);
+                let (error, log_start_offset) = (error_code(rejected.error_code), rejected.log_start_offset);
+                FollowerEvent::Rejected { subscription, error, log_start_offset }
             }
-            Some(Answer::Watermarks(pb::Watermarks { high_watermark, log_start_offset, replicated_offset })) => {
+            Some(Reply::Watermarks(pb::Watermarks { high_watermark, log_start_offset, replicated_offset })) => {
                 state.compaction_guard.set_replicated_offset(replicated_offset);
                 FollowerEvent::Watermark { subscription, high_watermark, log_start_offset }
             }
@@ -169,7 +169,7 @@ impl Partition {
                         if !self.write_out(state) {
                             // The disk is full or too many files are open, so the follower
                             // subscribes later.
-                            events.push(FollowerEvent::AppendRefused);
+                            events.push(FollowerEvent::AppendRejected);
                             continue;
                         }
                         let position = (log_end_offset, last_epoch, flushed_offset);
@@ -183,7 +183,7 @@ impl Partition {
                     }
                     // A truncation would block the stream, which also serves other directories.
                     FollowerEffect::Truncate { .. } | FollowerEffect::Restart { .. } if self.is_disk_unresponsive() => {
-                        events.push(FollowerEvent::AppendRefused);
+                        events.push(FollowerEvent::AppendRejected);
                     }
                     FollowerEffect::Truncate { to } | FollowerEffect::Restart { at: to }
                         if self.would_lose_all(state, to) =>
@@ -242,7 +242,7 @@ impl Partition {
     fn follow_truncation(self: &Arc<Self>, state: &mut ReplicaState, leader: BrokerId, to: Offset) -> Events {
         // Corrupt batches may hide the position of the cut, so the repair comes first.
         if to < state.log.log_end_offset() && self.core.findings.has_any(self.at) {
-            return smallvec![FollowerEvent::AppendRefused];
+            return smallvec![FollowerEvent::AppendRejected];
         }
         self.report_truncation(state, leader, to);
         let done = self.truncate_to_leader(state, to);
@@ -278,7 +278,7 @@ impl Partition {
     ) -> Events {
         if let Err(reason) = check(&records, leader_epoch) {
             tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {reason}");
-            return smallvec![FollowerEvent::AppendRefused];
+            return smallvec![FollowerEvent::AppendRejected];
         }
         if !self.directory().has_space(records.len(), false) {
             return smallvec![FollowerEvent::DiskFull];
@@ -309,7 +309,7 @@ impl Partition {
                     }
                     false => {
                         self.directory().out_of_files(&self.core, &error);
-                        FollowerEvent::AppendRefused
+                        FollowerEvent::AppendRejected
                     }
                 };
                 let begun_anew = state.log.generation() != generation;
@@ -325,7 +325,7 @@ impl Partition {
             }
             Err(error) => {
                 tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {error}");
-                smallvec![FollowerEvent::AppendRefused]
+                smallvec![FollowerEvent::AppendRejected]
             }
         }
     }
@@ -336,7 +336,7 @@ impl Partition {
             // logs diverge.
             Err(error) if error.is_out_of_files() => {
                 self.directory().out_of_files(&self.core, &error);
-                return smallvec![FollowerEvent::AppendRefused];
+                return smallvec![FollowerEvent::AppendRejected];
             }
             // The log is unchanged. The follower subscribes again when the disk has space, and is
             // told again where to truncate.

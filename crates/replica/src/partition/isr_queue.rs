@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use raftsman_replication::{IsrAnswer, IsrProposal};
+use raftsman_replication::{IsrProposal, IsrResponse};
 use raftsman_types::{ErrorCode, TopicIdPartition};
 use tokio::sync::Notify;
 
@@ -12,7 +12,7 @@ use crate::partition::Partition;
 use crate::partition::core::Core;
 
 /// The most changes in one request, so that they fit into one metadata entry.
-const BATCH_MAX: usize = 1000;
+const MAX_BATCH: usize = 1000;
 
 /// ISR changes on their way to the controller. A change is sent at once if no request is under way,
 /// otherwise together with others after the answer.
@@ -38,7 +38,7 @@ impl IsrQueue {
     /// The next request; `None` if no leader wants a change.
     pub fn take(&self) -> Option<IsrBatch> {
         let mut waiting = self.waiting.lock();
-        let keys: Vec<TopicIdPartition> = waiting.keys().take(BATCH_MAX).copied().collect();
+        let keys: Vec<TopicIdPartition> = waiting.keys().take(MAX_BATCH).copied().collect();
         let proposals: Vec<_> = keys.iter().filter_map(|at| waiting.remove(at)).collect();
         (!proposals.is_empty()).then_some(IsrBatch(proposals))
     }
@@ -53,18 +53,18 @@ impl IsrBatch {
     }
 
     /// Reports the answer to the leaders.
-    pub fn answered(self, answer: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
-        match answer {
+    pub fn responded(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
+        match response {
             Ok(results) => deliver(self.0, &results),
             Err(failure) => {
                 let incident = Incident::IsrChangeUnconfirmed(failure.to_string());
-                let answer = match failure {
-                    IsrChangeFailure::NotTaken(_) => IsrAnswer::NotTaken,
-                    IsrChangeFailure::Unknown(_) => IsrAnswer::Unknown,
+                let response = match failure {
+                    IsrChangeFailure::NotTaken(_) => IsrResponse::NotTaken,
+                    IsrChangeFailure::Unknown(_) => IsrResponse::Unknown,
                 };
                 for (partition, proposal) in self.0 {
                     partition.incident(incident.clone());
-                    partition.isr_answered(proposal.leader_epoch, proposal.partition_epoch, answer);
+                    partition.on_isr_response(proposal.leader_epoch, proposal.partition_epoch, response);
                 }
             }
         }
@@ -78,8 +78,8 @@ pub(crate) async fn drive(core: Arc<Core>) {
             core.isr_queue.wake.notified().await;
             continue;
         };
-        let answer = core.link.alter_partition(batch.changes()).await;
-        batch.answered(answer);
+        let response = core.link.alter_partition(batch.changes()).await;
+        batch.responded(response);
     }
 }
 
@@ -98,12 +98,12 @@ fn change(at: TopicIdPartition, proposal: &IsrProposal) -> IsrChange {
 fn deliver(batch: Vec<(Arc<Partition>, IsrProposal)>, results: &[IsrChangeResult]) {
     let results: HashMap<TopicIdPartition, ErrorCode> = results.iter().map(|r| (r.at, r.error)).collect();
     for (partition, proposal) in batch {
-        let answer = match results.get(&partition.at) {
-            Some(ErrorCode::None) => IsrAnswer::Committed,
-            Some(error) => IsrAnswer::Refused(*error),
+        let response = match results.get(&partition.at) {
+            Some(ErrorCode::None) => IsrResponse::Committed,
+            Some(error) => IsrResponse::Rejected(*error),
             // An answer that omits a partition says nothing about it.
-            None => IsrAnswer::Unknown,
+            None => IsrResponse::Unknown,
         };
-        partition.isr_answered(proposal.leader_epoch, proposal.partition_epoch, answer);
+        partition.on_isr_response(proposal.leader_epoch, proposal.partition_epoch, response);
     }
 }

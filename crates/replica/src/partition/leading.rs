@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use raftsman_log::Log;
 use raftsman_replication::{
-    FollowerTrouble, IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings, LeadershipView,
+    FollowerTrouble, IsrProposal, IsrResponse, Leader, LeaderEffect, LeaderEvent, LeaderSettings, LeadershipView,
     SubscribeRequest, SubscriptionKey,
 };
 use raftsman_rpc::replica as pb;
@@ -124,7 +124,7 @@ impl Partition {
             && matches!(state.role, Role::Leader(_))
             && (last_batch.is_none() || self.prepare_batch_before(&mut state, request.log_end_offset));
         let Some(leader) = state.leader_mut().filter(|_| is_ready) else {
-            send_stream.refuse(request.key.subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
+            send_stream.reject(request.key.subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
             return;
         };
         leader.subscribers.push((request.key, Arc::clone(send_stream)));
@@ -149,17 +149,17 @@ impl Partition {
     }
 
     /// Handles the controller's answer to a proposal, or the lack of one.
-    pub fn isr_answered(
+    pub fn on_isr_response(
         self: &Arc<Self>,
         leader_epoch: LeaderEpoch,
         partition_epoch: PartitionEpoch,
-        answer: IsrAnswer,
+        response: IsrResponse,
     ) {
         let mut state = self.state.lock();
         if let Role::Leader(leader) = &state.role
             && leader.machine.leader_epoch() == leader_epoch
         {
-            self.step_leader(&mut state, LeaderEvent::IsrAnswered { partition_epoch, answer });
+            self.step_leader(&mut state, LeaderEvent::IsrResponse { partition_epoch, response });
         } else if state.epoch_request.is_some() && !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
             // The request is repeated until the metadata shows its result.
             self.core.housekeeping.leader(Arc::clone(self));
@@ -207,10 +207,10 @@ impl Partition {
                         send_stream.diverge(key.subscription, epoch, end_offset);
                     }
                 }
-                LeaderEffect::Refuse { key, error, log_start_offset } => {
+                LeaderEffect::Reject { key, error, log_start_offset } => {
                     if let Some(send_stream) = leader.end(key) {
                         let producers = producers_for(&state.log, error, log_start_offset);
-                        send_stream.refuse_with_producers(
+                        send_stream.reject_with_producers(
                             key.subscription,
                             error,
                             log_start_offset,
@@ -261,7 +261,7 @@ impl Partition {
 
     pub(super) fn stop_leading(&self, leader: LeaderRole) {
         for (key, send_stream) in leader.subscribers {
-            send_stream.refuse(key.subscription, ErrorCode::NotLeaderOrFollower, 0);
+            send_stream.reject(key.subscription, ErrorCode::NotLeaderOrFollower, 0);
         }
     }
 

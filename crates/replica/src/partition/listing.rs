@@ -7,7 +7,7 @@ use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
 
 use super::{LeaderRole, Partition, ReplicaState, Role};
-use crate::disk::COLD_READS_MAX;
+use crate::disk::MAX_COLD_READS;
 use crate::requests::waiters::CommitOutcome;
 use crate::{FetchError, Isolation, ListedOffset, OffsetReader};
 
@@ -20,7 +20,7 @@ const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// If the log is truncated during a lookup, the lookup starts again. After this many attempts it
 /// keeps the log locked.
-const LOOKUPS_MAX: usize = 3;
+const MAX_LOOKUPS: usize = 3;
 
 type FoundRecord = (Offset, i64, LeaderEpoch);
 
@@ -67,7 +67,7 @@ impl Partition {
             false => Ok((self.state.lock(), None)),
         };
         let (state, found) = found?;
-        let leader = self.answering(&state, query)?;
+        let leader = self.responding(&state, query)?;
         // A new leader may not know yet how far its predecessor had committed (KIP-207).
         let knows_end = leader.is_none_or(|leader| leader.machine.high_watermark_is_current());
         let readable = match reader {
@@ -107,7 +107,11 @@ impl Partition {
     }
 
     /// Checks whether this replica may answer. Returns its leader role if only the leader may.
-    fn answering<'a>(&self, state: &'a ReplicaState, query: OffsetQuery) -> Result<Option<&'a LeaderRole>, FetchError> {
+    fn responding<'a>(
+        &self,
+        state: &'a ReplicaState,
+        query: OffsetQuery,
+    ) -> Result<Option<&'a LeaderRole>, FetchError> {
         match query.reader {
             OffsetReader::Consumer(_) => self.serving_leader(state, query.current_leader_epoch).map(Some),
             OffsetReader::Debugger => self.check_epoch(state, query.current_leader_epoch).map(|()| None),
@@ -143,7 +147,7 @@ impl Partition {
         timestamp: i64,
         query: OffsetQuery,
     ) -> Result<(MutexGuard<'_, ReplicaState>, Option<FoundRecord>), FetchError> {
-        for _ in 0..LOOKUPS_MAX {
+        for _ in 0..MAX_LOOKUPS {
             let lookup = match self.begin_lookup(timestamp, query)? {
                 LookupStart::Lookup(lookup) => lookup,
                 LookupStart::Nothing => return Ok((self.state.lock(), None)),
@@ -165,7 +169,7 @@ impl Partition {
             }
         }
         let state = self.state.lock();
-        self.answering(&state, query)?;
+        self.responding(&state, query)?;
         let Some(timestamp) = lookup_timestamp(&state, timestamp) else { return Ok((state, None)) };
         match search(|| state.log.offset_for_timestamp(timestamp))? {
             Ok(found) => Ok((state, found)),
@@ -179,9 +183,9 @@ impl Partition {
     /// Finds the batches to read. If their index is only on the disk, it is read without the
     /// replica's lock.
     fn begin_lookup(&self, timestamp: i64, query: OffsetQuery) -> Result<LookupStart, FetchError> {
-        for _ in 0..=COLD_READS_MAX {
+        for _ in 0..=MAX_COLD_READS {
             let state = self.state.lock();
-            self.answering(&state, query)?;
+            self.responding(&state, query)?;
             let Some(timestamp) = lookup_timestamp(&state, timestamp) else { return Ok(LookupStart::Nothing) };
             let begun = state.log.timestamp_lookup_without_waiting(timestamp);
             drop(state);

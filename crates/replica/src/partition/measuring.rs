@@ -2,7 +2,7 @@ use raftsman_log::{ColdRead, ReadError};
 use raftsman_types::Offset;
 
 use super::{Availability, Partition, Role};
-use crate::disk::COLD_READS_MAX;
+use crate::disk::MAX_COLD_READS;
 use crate::metrics::ReplicaMeasures;
 
 /// The committed records from a position on.
@@ -59,7 +59,7 @@ impl Partition {
     /// Like [`time_of`](Self::time_of), but may wait for the disk.
     pub fn time_from_disk(&self, offset: Offset, mut cold: ColdRead) -> Option<i64> {
         // Loads without the replica's lock, so that appends are not delayed.
-        for _ in 0..COLD_READS_MAX {
+        for _ in 0..MAX_COLD_READS {
             if !cold.load() {
                 break;
             }

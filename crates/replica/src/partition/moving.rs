@@ -16,9 +16,9 @@ use crate::partition::core::Directory;
 use crate::settings::TopicSettings;
 
 /// The longest time that flushed records are not counted as flushed while a copy takes over.
-const HOLD_MAX: Duration = Duration::from_millis(500);
+const MAX_HOLD: Duration = Duration::from_millis(500);
 /// The most bytes that are copied while the replica is locked.
-const LAST_BYTES_MAX: usize = 4 << 20;
+const MAX_LAST_BYTES: usize = 4 << 20;
 
 /// Changes whenever records that a copy already has may have been removed from the log or replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -156,11 +156,11 @@ impl Partition {
 
     /// Stops counting further records as flushed. A copy that has flushed the records counted so
     /// far can then take over at once, however much is still appended. The hold ends after
-    /// [`HOLD_MAX`].
+    /// [`MAX_HOLD`].
     pub fn hold_flushes(self: &Arc<Self>) {
         let mut state = self.state.lock();
         let upto = state.position().flushed;
-        state.held_flushes = Some(HeldFlushes { upto, until: self.core.now() + HOLD_MAX });
+        state.held_flushes = Some(HeldFlushes { upto, until: self.core.now() + MAX_HOLD });
         drop(state);
         self.core.housekeeping.leader(Arc::clone(self));
     }
@@ -241,9 +241,9 @@ impl Partition {
     /// whether the copy is complete.
     fn copy_last_records(&self, state: &ReplicaState, next: &mut ReplicaState) -> Result<bool, CopyError> {
         let (end, now) = (state.log.log_end_offset(), self.core.wall_time());
-        let mut left = LAST_BYTES_MAX;
+        let mut left = MAX_LAST_BYTES;
         while next.log.log_end_offset() < end {
-            let is_first = left == LAST_BYTES_MAX;
+            let is_first = left == MAX_LAST_BYTES;
             let read = state.log.read_without_waiting(next.log.log_end_offset(), left, end, is_first);
             let Ok(Ok(read)) = read else { return Ok(false) };
             if read.chunks.is_empty() {

@@ -7,7 +7,7 @@ use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 
 use super::serving::Certainty;
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
-use crate::disk::COLD_READS_MAX;
+use crate::disk::MAX_COLD_READS;
 use crate::requests::waiters::ChangedPartitions;
 use crate::{FetchError, FetchRead, Fetched, Isolation};
 
@@ -103,7 +103,7 @@ impl Partition {
     /// Continues a fetch on a thread that may block. Reads the missing data without the replica's
     /// lock first, so that a slow disk does not delay appends.
     pub fn fetch_from_disk(self: &Arc<Self>, read: FetchRead, mut cold: ColdRead) -> Result<Fetched, FetchError> {
-        for _ in 0..COLD_READS_MAX {
+        for _ in 0..MAX_COLD_READS {
             if !cold.load() {
                 break;
             }
@@ -198,12 +198,12 @@ impl Partition {
         }
         match error {
             ReadError::OutOfRange { start, end, .. } => FetchError::OffsetOutOfRange { start: *start, end: *end },
-            ReadError::Damaged { .. } => FetchError::Damaged,
+            ReadError::Corrupt { .. } => FetchError::Corrupt,
             ReadError::Storage(error) if error.is_out_of_files() => {
                 self.directory().out_of_files(&self.core, error);
                 FetchError::TooManyOpenFiles
             }
-            ReadError::Storage(error) if error.is_damage() => {
+            ReadError::Storage(error) if error.is_corruption() => {
                 self.report_corrupt_index(error);
                 FetchError::Storage
             }

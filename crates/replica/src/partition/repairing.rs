@@ -23,7 +23,7 @@ impl Partition {
     pub(super) fn corrupt_read(&self, base_offset: Offset, error: &ReadError) -> FetchError {
         self.report_corruption(base_offset, &error.to_string());
         match self.core.findings.is_unrecoverable((self.at, base_offset)) {
-            true => FetchError::Damaged,
+            true => FetchError::Corrupt,
             false => FetchError::Repairing,
         }
     }

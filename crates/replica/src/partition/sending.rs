@@ -102,7 +102,7 @@ impl StreamedReplica for Partition {
                 if let Some(send_stream) = send_stream {
                     // The follower subscribes again. If it asked for an offset below the log start,
                     // it learns the log start then.
-                    send_stream.refuse_with_producers(key.subscription, code, log_start_offset, producers, None);
+                    send_stream.reject_with_producers(key.subscription, code, log_start_offset, producers, None);
                 }
                 Ok(None)
             }

@@ -1,13 +1,13 @@
 //! Deletes the objects of permanently deleted topics. Only a key prefix that the metadata marks as
 //! abandoned is touched: an unknown topic id is never a reason to delete.
 
-use raftsman_tiering::{Bucket, BucketError, Folder};
+use raftsman_tiering::{Bucket, BucketError, ObjectPrefix};
 use raftsman_types::TopicId;
 
 use crate::ReplicaManager;
 
 /// The most folders of one call, so that the controller soon learns of the first ones.
-const FOLDERS_AT_ONCE: usize = 100;
+const MAX_CONCURRENT_PREFIXES: usize = 100;
 /// The most objects of one deletion, which has a deadline.
 const OBJECTS_AT_ONCE: usize = 1000;
 
@@ -15,7 +15,7 @@ impl ReplicaManager {
     /// Empties abandoned folders whose delay is over and that no backup needs, if this is the live
     /// broker with the lowest id. Returns the topics whose folders are empty now.
     /// A failure is logged and ends the call.
-    pub async fn empty_abandoned_folders(&self) -> Vec<TopicId> {
+    pub async fn empty_abandoned_prefixes(&self) -> Vec<TopicId> {
         let core = &self.inner.core;
         let Some(image) = core.deletion_permit().filter(|_| core.may_delete_objects()) else { return Vec::new() };
         let is_in_charge = image.brokers.keys().find(|id| image.is_active(**id)) == Some(&core.me());
@@ -24,14 +24,14 @@ impl ReplicaManager {
         };
         let delay_ms = i64::try_from(remote.config.delete_delay.as_millis()).unwrap_or(i64::MAX);
         let until = core.wall_time().0.saturating_sub(delay_ms);
-        let due = image.abandoned_folders.iter().filter(|(_, deleted_at)| deleted_at.0 <= until);
+        let due = image.abandoned_prefixes.iter().filter(|(_, deleted_at)| deleted_at.0 <= until);
         let due: Vec<TopicId> = due.map(|(topic_id, _)| *topic_id).collect();
         let (mut emptied, since) = (Vec::new(), remote.abandoned_since(&image));
         for topic_id in due {
             let outcome = match remote.listed_backups(core).await {
-                Ok(_) if emptied.len() == FOLDERS_AT_ONCE => break,
+                Ok(_) if emptied.len() == MAX_CONCURRENT_PREFIXES => break,
                 Ok(backups) if backups.may_need(since[&topic_id]) => continue,
-                Ok(_) => empty(&*remote.config.bucket, &Folder::path_of_topic(cluster_id, topic_id)).await,
+                Ok(_) => empty(&*remote.config.bucket, &ObjectPrefix::path_of_topic(cluster_id, topic_id)).await,
                 Err(error) => Err(error),
             };
             match outcome {
@@ -47,8 +47,8 @@ impl ReplicaManager {
     }
 }
 
-async fn empty(bucket: &dyn Bucket, folder: &str) -> Result<usize, BucketError> {
-    let keys = bucket.list(folder).await?;
+async fn empty(bucket: &dyn Bucket, directory: &str) -> Result<usize, BucketError> {
+    let keys = bucket.list(directory).await?;
     for some in keys.chunks(OBJECTS_AT_ONCE) {
         bucket.delete(some.to_vec()).await?;
     }

@@ -28,7 +28,7 @@ impl ReplicaManager {
         if let Some(partition) = self.open_elected(&name, at, state, image) {
             return Some(partition);
         }
-        if self.must_not_create(at, state, image) || !self.discard_damaged(at, topic, state) {
+        if self.must_not_create(at, state, image) || !self.discard_corrupt(at, topic, state) {
             return None;
         }
         let left = self.inner.moves.copy_of(at).filter(|copy| !copy.directory().is_offline());
@@ -95,10 +95,10 @@ impl ReplicaManager {
     /// Quarantines a damaged replica, or renames one that cannot be converted, so that it can be copied
     /// again. Only done when the metadata no longer depends on it: another broker leads, and this
     /// one is in neither the ISR nor the ELR. Returns whether the replica's path is free.
-    fn discard_damaged(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage) -> bool {
+    fn discard_corrupt(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage) -> bool {
         let me = self.inner.core.me();
-        let mut damaged = self.inner.damaged.lock();
-        let Some(replica) = damaged.get(&at) else { return true };
+        let mut corrupt = self.inner.corrupt.lock();
+        let Some(replica) = corrupt.get(&at) else { return true };
         let counted = state.isr.contains(&me) || state.elr.contains(&me);
         if counted || state.leader.is_none() || state.leader == Some(me) {
             return false;
@@ -110,7 +110,7 @@ impl ReplicaManager {
             false => self.quarantine_replica(&replica.directory, (at, &topic.name), &replica.path),
         };
         if is_gone {
-            damaged.remove(&at);
+            corrupt.remove(&at);
         }
         is_gone
     }
@@ -143,10 +143,10 @@ impl ReplicaManager {
         if !self.set_strays_aside(found) {
             return false;
         }
-        let mut damaged = self.inner.damaged.lock();
-        let in_the_way = damaged.iter().find(|(other, replica)| **other != at && replica.path == *path);
+        let mut corrupt = self.inner.corrupt.lock();
+        let in_the_way = corrupt.iter().find(|(other, replica)| **other != at && replica.path == *path);
         let Some(stray) = in_the_way.map(|(stray, _)| *stray) else { return true };
-        damaged.remove(&stray);
+        corrupt.remove(&stray);
         directory.set_strays_aside(&self.inner.core, &[path.to_owned()])
     }
 
@@ -175,8 +175,8 @@ impl ReplicaManager {
         let any_is_open = online().any(|d| !d.is_cordoned());
         let online = || online().filter(|d| !any_is_open || !d.is_cordoned());
         // Uses a full directory only if all are full.
-        let any_has_room = online().any(|d| !d.is_full());
-        let online = || online().filter(|d| !any_has_room || !d.is_full());
+        let any_has_space = online().any(|d| !d.is_full());
+        let online = || online().filter(|d| !any_has_space || !d.is_full());
         online().min_by_key(|d| d.replicas.load(Ordering::Relaxed)).cloned()
     }
 }

@@ -145,7 +145,7 @@ impl ReplicaManager {
             log.advance_log_start_offset(kept.log_start_offset, now)?;
             Ok(log)
         };
-        let damage = match open() {
+        let corruption = match open() {
             Ok(mut log)
                 if (log.log_start_offset(), log.log_end_offset()) == (kept.log_start_offset, kept.log_end_offset) =>
             {
@@ -159,7 +159,7 @@ impl ReplicaManager {
             Err(LogError::Storage(error)) => return directory.fail(core, &error),
             Err(error) => error.to_string(),
         };
-        tracing::error!(partition = %name, "the kept replica is corrupt and will be copied from its leader: {damage}");
+        tracing::error!(partition = %name, "the kept replica is corrupt and will be copied from its leader: {corruption}");
         directory.set_strays_aside(core, &[path]);
     }
 

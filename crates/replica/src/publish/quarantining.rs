@@ -42,8 +42,8 @@ impl ReplicaManager {
         let is_elected = state.leader == Some(core.me()) && state.recovery_state == RecoveryState::Recovering;
         // A simulation runs no repairs.
         let is_elected = is_elected && self.inner.drivers.has_threads();
-        let mut damaged = self.inner.damaged.lock();
-        let replica = damaged.get(&at).filter(|replica| is_elected && !replica.is_intact)?;
+        let mut corrupt = self.inner.corrupt.lock();
+        let replica = corrupt.get(&at).filter(|replica| is_elected && !replica.is_intact)?;
         let (directory, settings) = (Arc::clone(&replica.directory), image.settings(at.topic_id, &core.config));
         let opening = LogOpening {
             fs: Arc::clone(directory.files.file_system()),
@@ -58,8 +58,8 @@ impl ReplicaManager {
         let opened = opening.open_incomplete().and_then(|(mut log, _)| log.flush(core.wall_time()).map(|_| log));
         let failed = |error: &_| tracing::error!(partition = %name, "the elected replica cannot be opened: {error}");
         let mut log = opened.inspect_err(failed).ok()?;
-        damaged.remove(&at);
-        drop(damaged);
+        corrupt.remove(&at);
+        drop(corrupt);
         self.inner.memory.grant(&mut log);
         let partition = Partition::new(Arc::clone(core), at, Arc::clone(&name.topic), directory, log, 0, settings);
         self.inner.partitions.write().insert(at, Arc::clone(&partition));

@@ -63,7 +63,7 @@ impl ReplicaManager {
         let Some(image) = image else { return };
         let is_moved = |at: &TopicIdPartition| image.partition(*at).is_some_and(|state| !state.has_replica(core.me()));
         self.set_aside(self.partitions().into_iter().filter(is_moved).collect(), NEWER_THAN_METADATA);
-        self.inner.damaged.lock().retain(|at, replica| {
+        self.inner.corrupt.lock().retain(|at, replica| {
             !is_moved(at)
                 || !replica.directory.set_aside(core, std::slice::from_ref(&replica.path), NEWER_THAN_METADATA)
         });
@@ -177,7 +177,7 @@ impl ReplicaManager {
         let newer = known.iter().copied().filter(|at| !is_outdated && self.may_be_last_copy(*at, image)).collect();
         self.set_aside(newer, NEWER_THAN_METADATA);
         self.delete_moved(known.into_iter(), image);
-        self.inner.damaged.lock().retain(|at, replica| {
+        self.inner.corrupt.lock().retain(|at, replica| {
             let path = std::slice::from_ref(&replica.path);
             match image.partition(*at) {
                 None => !replica.directory.set_strays_aside(core, path),

@@ -257,13 +257,13 @@ impl Attempt<'_> {
     fn failed(&mut self, partition: &Partition, error: &LogError) -> Obstacle {
         self.repair = None;
         // Retention, compaction or a truncation may have changed the files meanwhile.
-        let may_be_race = matches!(error, LogError::Storage(error) if error.source.kind() == ErrorKind::NotFound || error.is_damage());
+        let may_be_race = matches!(error, LogError::Storage(error) if error.source.kind() == ErrorKind::NotFound || error.is_corruption());
         let (core, directory) = (&self.manager.inner.core, partition.directory());
         let is_gone = |log: &Log| directory.files.file_system().exists(log.directory()).is_ok_and(|exists| !exists);
         let is_offline = partition.with_open_log(|log| log.offline_error().is_some() || is_gone(log)) == Some(true);
         if is_offline || !may_be_race {
             directory.log_failed(core, error);
-        } else if matches!(error, LogError::Storage(error) if error.is_damage()) {
+        } else if matches!(error, LogError::Storage(error) if error.is_corruption()) {
             // A disk that does not return what was written must reach the limit, too.
             core.findings.record_repair(directory.id, core.now());
             if let Some(state) = core.image().partition(partition.at) {
@@ -295,7 +295,7 @@ fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<Segmen
     }
     // A wrong index entry, or a corrupt page in memory, makes reads fail, too.
     match partition.rebuild_segment_indexes(base_offset) {
-        Some(Err(ReadError::Damaged { .. })) => Ok(Some(repair)),
+        Some(Err(ReadError::Corrupt { .. })) => Ok(Some(repair)),
         Some(Err(ReadError::Storage(error))) => Err(error.into()),
         _ => {
             tracing::warn!(partition = %partition.name(), "the batches of the segment at offset {base_offset} are intact, and are left as they are");

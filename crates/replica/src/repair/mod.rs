@@ -79,7 +79,7 @@ impl ReplicaManager {
         let (state, image) = (&self.inner.core.findings, self.inner.core.image());
         let mut findings = state.describe();
         findings.extend(self.describe_corrupt_objects());
-        findings.extend(self.inner.damaged.lock().iter().filter_map(|(at, replica)| {
+        findings.extend(self.inner.corrupt.lock().iter().filter_map(|(at, replica)| {
             let topic = Arc::clone(&image.topic(at.topic_id)?.name);
             let message = format!(
                 "{} cannot be opened, and is copied again once another broker leads the partition; if none can, run \

@@ -104,7 +104,7 @@ impl ReplicaManager {
         match replica.as_ref().map(|replica| (replica, replica.read_range(wanted.clone(), PAGE_BYTES))) {
             Some((_, Ok(Some(copy)))) => return Ok(RangeResponse { copy: Some(copy), is_intact: is_intact() }),
             Some((_, Ok(None))) => {}
-            Some((replica, Err(FetchError::Repairing | FetchError::Damaged))) => {
+            Some((replica, Err(FetchError::Repairing | FetchError::Corrupt))) => {
                 places.push((replica.directory().clone(), replica.path()));
             }
             Some((_, Err(error))) => return Err(error.to_string()),
@@ -112,7 +112,7 @@ impl ReplicaManager {
             None => {}
         }
         let is_intact = was_intact && places.is_empty();
-        places.extend(inner.damaged.lock().get(&at).map(|replica| (replica.directory.clone(), replica.path.clone())));
+        places.extend(inner.corrupt.lock().get(&at).map(|replica| (replica.directory.clone(), replica.path.clone())));
         for directory in inner.directories.iter().filter(|directory| !directory.is_offline()) {
             let entries = directory.quarantine.entries().into_iter().map(|entry| entry.files);
             let entries = entries.filter(|files| files.at == at && files.kind != QuarantineKind::Skipped);

@@ -19,9 +19,9 @@ pub enum Acks {
 pub enum AppendOrigin {
     Client,
     /// A produce request behind an earlier batch of the same producer that was refused and will be
-    /// sent again: see [`RefusedBatches`](crate::RefusedBatches). It is appended only if the log
+    /// sent again: see [`RejectedBatches`](crate::RejectedBatches). It is appended only if the log
     /// has the batch before it.
-    ClientAfterRefusal,
+    ClientAfterRejection,
     /// A client whose batch is part of a transaction.
     Transaction(TransactionalBatch),
     /// A coordinator on this broker, whose state is based on the log as it was when this epoch

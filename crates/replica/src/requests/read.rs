@@ -117,7 +117,7 @@ pub enum FetchError {
     OffsetNotAvailable,
     /// The stored batch is corrupt, and no intact copy is known. The broker's log says what to do.
     #[error("the stored batch is corrupt")]
-    Damaged,
+    Corrupt,
     /// A stored batch is corrupt, but another copy may be intact.
     #[error("the stored batch is corrupt and is being repaired: retry")]
     Repairing,
@@ -146,7 +146,7 @@ impl FetchError {
             FetchError::UnknownLeaderEpoch => ErrorCode::UnknownLeaderEpoch,
             FetchError::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
             FetchError::OffsetNotAvailable => ErrorCode::OffsetNotAvailable,
-            FetchError::Damaged => ErrorCode::CorruptMessage,
+            FetchError::Corrupt => ErrorCode::CorruptMessage,
             FetchError::Panicked => ErrorCode::UnknownServerError,
             // Clients retry after this code.
             FetchError::Repairing | FetchError::TooManyOpenFiles | FetchError::Storage | FetchError::Bucket => {

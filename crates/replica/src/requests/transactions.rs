@@ -8,8 +8,8 @@ pub struct TransactionalBatch {
     pub status: TransactionStatus,
     /// Whether the producer has a new epoch in each transaction (`transaction.version` 2).
     pub bumps_epoch: bool,
-    /// As [`AppendOrigin::ClientAfterRefusal`](crate::AppendOrigin).
-    pub follows_refusal: bool,
+    /// As [`AppendOrigin::ClientAfterRejection`](crate::AppendOrigin).
+    pub follows_rejection: bool,
 }
 
 /// Whether a partition belongs to a producer's transaction.

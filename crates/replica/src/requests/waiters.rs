@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_commit_answers_exactly_those_below_it() {
+    fn a_commit_completes_exactly_the_waiters_below_it() {
         let mut waiters = CommitWaiters::default();
         let mut at_9 = waiters.wait(9);
         let mut at_4 = waiters.wait(4);

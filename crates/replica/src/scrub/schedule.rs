@@ -10,7 +10,7 @@ use raftsman_types::{DirectoryId, Offset, TopicIdPartition, WallTime};
 use crate::ReplicaConfig;
 
 /// Little data is read at this rate, so that the thread can sleep for the rest of the interval.
-const BYTES_PER_SECOND_MIN: u64 = 1 << 20;
+const MIN_BYTES_PER_SECOND: u64 = 1 << 20;
 /// A pass is planned for this part of the interval, which leaves time for growth and for pauses.
 const PLANNED_SHARE: f64 = 0.75;
 
@@ -29,14 +29,14 @@ impl ScrubSettings {
         };
         ScrubSettings {
             interval: value(node::LOG_SCRUB_INTERVAL_MS).map(|ms| Duration::from_millis(ms.max(1000))),
-            max_bytes_per_second: value(node::LOG_SCRUB_MAX_BYTES_PER_SECOND).unwrap_or(BYTES_PER_SECOND_MIN),
+            max_bytes_per_second: value(node::LOG_SCRUB_MAX_BYTES_PER_SECOND).unwrap_or(MIN_BYTES_PER_SECOND),
         }
     }
 
     /// The rate for a log directory with this many bytes.
     pub fn bytes_per_second(&self, bytes: u64) -> u64 {
         let needed = self.interval.map_or(0.0, |interval| bytes as f64 / (interval.as_secs_f64() * PLANNED_SHARE));
-        (needed as u64).max(BYTES_PER_SECOND_MIN).min(self.max_bytes_per_second)
+        (needed as u64).max(MIN_BYTES_PER_SECOND).min(self.max_bytes_per_second)
     }
 }
 
@@ -110,7 +110,7 @@ mod tests {
     fn scrubbing_is_on_by_default_and_as_slow_as_the_interval_allows() {
         let settings = ScrubSettings::of(&MetadataImage::default(), &ReplicaConfig::new(BrokerId(1)));
         assert_eq!(settings.interval, Some(Duration::from_secs(14 * 86_400)));
-        assert_eq!(settings.bytes_per_second(1_000), BYTES_PER_SECOND_MIN);
+        assert_eq!(settings.bytes_per_second(1_000), MIN_BYTES_PER_SECOND);
         assert_eq!(settings.bytes_per_second(1_814_400_000_000), 2_000_000);
         assert_eq!(settings.bytes_per_second(u64::MAX), settings.max_bytes_per_second);
         assert_eq!(ScrubSettings { max_bytes_per_second: 70_000, ..settings }.bytes_per_second(1), 70_000);

@@ -55,7 +55,7 @@ impl ReplicaManager {
             if let Some(replica) = replica.as_ref().filter(|_| at_start) {
                 self.check_location(replica, state, &mut missing);
             }
-            if replica.is_some() || self.inner.damaged.lock().contains_key(&at) || self.is_kept(at) {
+            if replica.is_some() || self.inner.corrupt.lock().contains_key(&at) || self.is_kept(at) {
                 continue;
             }
             if let ReplicaLocation::FailedDirectory = self.location_of(at, state, at_start) {
@@ -207,6 +207,6 @@ impl ReplicaManager {
     fn replica_directory_names(&self) -> BTreeSet<OsString> {
         let name = |path: &Path| path.file_name().map(OsStr::to_owned);
         let whole: Vec<_> = self.inner.partitions.read().values().filter_map(|replica| name(&replica.path())).collect();
-        whole.into_iter().chain(self.inner.damaged.lock().values().filter_map(|replica| name(&replica.path))).collect()
+        whole.into_iter().chain(self.inner.corrupt.lock().values().filter_map(|replica| name(&replica.path))).collect()
     }
 }

@@ -33,7 +33,7 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// If no directory can be used. A damaged replica is not an error: see
-    /// [`damaged`](ReplicaManager::damaged).
+    /// [`corrupt`](ReplicaManager::corrupt).
     pub fn open(
         config: ReplicaConfig,
         directories: Vec<LogDirectory>,
@@ -78,7 +78,7 @@ impl ReplicaManager {
                     ..AbsentReplicas::default()
                 },
                 partitions: RwLock::new(opened.partitions),
-                damaged: Mutex::new(opened.damaged),
+                corrupt: Mutex::new(opened.corrupt),
                 pending_replicas: Mutex::default(),
                 streams: Mutex::default(),
                 memory,

@@ -9,7 +9,7 @@ use raftsman_log::dir::{LogDirectory, PartitionDirectory, QuarantineKind, Quaran
 use raftsman_log::{FlushTicket, Log, LogError, LogOpening, PreviousShutdown};
 use raftsman_types::{Offset, TopicIdPartition, TopicPartition};
 
-use crate::bookkeeping::absent::DamagedReplica;
+use crate::bookkeeping::absent::CorruptReplica;
 use crate::disk::log_memory::LogMemory;
 use crate::disk::log_sync_error;
 use crate::partition::Partition;
@@ -20,15 +20,15 @@ use crate::startup::progress::{OpeningProgress, ProgressReport};
 
 /// The most replicas that are recovered and then synced together. That is enough to make one sync
 /// of the whole volume cheap for each, and few enough to keep all their files open.
-const TOGETHER_MAX: usize = 128;
+const MAX_TOGETHER: usize = 128;
 /// The fewest replicas that are opened together. This works with any limit of open files.
-const TOGETHER_MIN: usize = 4;
+const MIN_TOGETHER: usize = 4;
 
 /// How many replicas each of `threads` threads may open together. All threads together use half of
 /// the files that may be open.
 pub(crate) fn opened_together(files: &LogDirectory, threads: usize) -> usize {
     let limit = files.file_system().open_files().map_or(usize::MAX, |files| files.limit());
-    (limit / 2 / threads.max(1)).clamp(TOGETHER_MIN, TOGETHER_MAX)
+    (limit / 2 / threads.max(1)).clamp(MIN_TOGETHER, MAX_TOGETHER)
 }
 
 /// What the checkpoint files of one directory say.
@@ -44,7 +44,7 @@ pub(crate) struct Checkpoints {
 
 pub(crate) enum OpenedReplica {
     Whole(Arc<Partition>),
-    Damaged(TopicIdPartition, DamagedReplica),
+    Corrupt(TopicIdPartition, CorruptReplica),
 }
 
 /// Opens the replicas of one directory.
@@ -87,7 +87,7 @@ impl Opening<'_> {
             match opened {
                 OpenedReplica::Whole(copy) if copy.is_incomplete() => remove(&copy.path()),
                 OpenedReplica::Whole(copy) => copies.push(copy),
-                OpenedReplica::Damaged(_, damaged) => remove(&damaged.path),
+                OpenedReplica::Corrupt(_, corrupt) => remove(&corrupt.path),
             }
         }
         copies
@@ -203,7 +203,7 @@ impl Opening<'_> {
                 "the replica is corrupt and will be copied from its leader: {error}"
             ),
         }
-        let damaged = DamagedReplica { directory: Arc::clone(self.directory), path: found.path.clone(), is_intact };
-        Some(OpenedReplica::Damaged(found.at, damaged))
+        let corrupt = CorruptReplica { directory: Arc::clone(self.directory), path: found.path.clone(), is_intact };
+        Some(OpenedReplica::Corrupt(found.at, corrupt))
     }
 }

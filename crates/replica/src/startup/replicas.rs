@@ -11,7 +11,7 @@ use raftsman_log::{FlushTicket, LogError};
 use raftsman_types::{BrokerEpoch, Offset, TopicIdPartition, TopicPartition};
 
 use crate::background::checkpoints::{find_corrupt_checkpoints, write_checkpoints};
-use crate::bookkeeping::absent::{DamagedReplica, FlushedElsewhere};
+use crate::bookkeeping::absent::{CorruptReplica, FlushedElsewhere};
 use crate::disk::log_memory::LogMemory;
 use crate::manager::Replicas;
 use crate::partition::Partition;
@@ -41,7 +41,7 @@ pub(crate) struct FoundReplicas {
     /// before.
     pub unusable: Vec<PathBuf>,
     pub partitions: HashMap<TopicIdPartition, Arc<Partition>>,
-    pub damaged: BTreeMap<TopicIdPartition, DamagedReplica>,
+    pub corrupt: BTreeMap<TopicIdPartition, CorruptReplica>,
     /// Copies of replicas that were moving between log directories.
     pub copies: Vec<Arc<Partition>>,
     /// Replicas that are lost, although their log directory works.
@@ -77,7 +77,7 @@ pub(crate) fn open(
         directories: Vec::new(),
         unusable: core.config.unusable_directories.clone(),
         partitions: HashMap::new(),
-        damaged: BTreeMap::new(),
+        corrupt: BTreeMap::new(),
         copies: Vec::new(),
         gone: BTreeSet::new(),
         incomplete: BTreeSet::new(),
@@ -108,7 +108,7 @@ pub(crate) fn open(
         }
     }
     opened.forget_unopened_elsewhere();
-    opened.set_damaged_doubles_aside(core);
+    opened.set_corrupt_duplicates_aside(core);
     if opened.directories.iter().all(|directory| directory.is_offline()) {
         return Err(failures.pop().map_or(OpenError::NoDirectory, |(_, error)| error));
     }
@@ -152,10 +152,10 @@ impl FoundReplicas {
     }
 
     /// A damaged replica does not count if another log directory has a whole one.
-    fn set_damaged_doubles_aside(&mut self, core: &Core) {
+    fn set_corrupt_duplicates_aside(&mut self, core: &Core) {
         let partitions = &self.partitions;
         let reason = "they are corrupt, and another log directory has a copy, which may be older";
-        self.damaged.retain(|at, replica| {
+        self.corrupt.retain(|at, replica| {
             !partitions.contains_key(at)
                 || !replica.directory.set_aside(core, std::slice::from_ref(&replica.path), reason)
         });
@@ -163,8 +163,8 @@ impl FoundReplicas {
 
     fn take(&mut self, replica: OpenedReplica) {
         match replica {
-            OpenedReplica::Damaged(at, damaged) => {
-                self.damaged.insert(at, damaged);
+            OpenedReplica::Corrupt(at, corrupt) => {
+                self.corrupt.insert(at, corrupt);
             }
             OpenedReplica::Whole(partition) => match self.partitions.entry(partition.at) {
                 Entry::Vacant(place) => {

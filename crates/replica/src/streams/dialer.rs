@@ -24,18 +24,18 @@ const STREAM_WINDOW_BYTES: u32 = 8 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 /// The largest HTTP/2 frame that the leader may send. Each frame costs it a system call, and the
 /// default of 16 KiB would split an ordinary batch into eight.
-const HTTP2_FRAME_BYTES_MAX: u32 = 1 << 20;
+const MAX_HTTP2_FRAME_BYTES: u32 = 1 << 20;
 /// The longest time that a paused or unreachable leader goes unnoticed.
 const SILENCE_LIMIT: Duration = Duration::from_millis(1500);
 
 /// Space in a frame for everything but batches.
-const FRAME_OVERHEAD_BYTES_MAX: usize = 1 << 20;
+const MAX_FRAME_OVERHEAD_BYTES: usize = 1 << 20;
 
 enum StreamEnd {
     /// This side closed it: a newer connection is needed, or none.
     Superseded,
     /// The leader refused with a status, so it is alive.
-    Refused(Status),
+    Rejected(Status),
     /// It broke, or was never established.
     Broken(String),
 }
@@ -56,7 +56,7 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         backoff = if was_connected { Duration::ZERO } else { policy.after(backoff) };
         match ended {
             StreamEnd::Superseded => {}
-            StreamEnd::Refused(status) => {
+            StreamEnd::Rejected(status) => {
                 core.connection_lost(stream.leader, &format!("it rejects this broker: {}", status.message()));
                 backoff = policy.max;
             }
@@ -117,12 +117,12 @@ async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result
         .map_err(|e| broken(&e))?
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-        .max_frame_size(HTTP2_FRAME_BYTES_MAX)
+        .max_frame_size(MAX_HTTP2_FRAME_BYTES)
         .connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, core.config.inter_broker_security.clone()))
         .await
         .map_err(|e| broken(&e))?;
     // Batches are not split: the last one in a frame may be as large as the largest batch.
-    let frame_bytes_max = core.config.frame_bytes + core.config.batch_bytes_max + FRAME_OVERHEAD_BYTES_MAX;
+    let frame_bytes_max = core.config.frame_bytes + core.config.batch_bytes_max + MAX_FRAME_OVERHEAD_BYTES;
     let replied = tokio::time::timeout(CONNECT_TIMEOUT, replicate(channel, frames, frame_bytes_max)).await;
     match replied {
         Ok(Ok(incoming)) => Ok(incoming),
@@ -136,7 +136,7 @@ fn ended(status: Status) -> StreamEnd {
     if std::error::Error::source(&status).is_some() {
         StreamEnd::Broken(raftsman_net::root_cause(&status))
     } else {
-        StreamEnd::Refused(status)
+        StreamEnd::Rejected(status)
     }
 }
 

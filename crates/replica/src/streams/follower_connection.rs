@@ -65,9 +65,9 @@ impl FollowerConnection {
     }
 
     pub fn receive(&mut self, frame: pb::LeaderFrame) {
-        for answer in frame.states {
-            if let Some(partition) = self.stream.partition(answer.subscription) {
-                let waits = partition.subscription_state(&self.stream, answer);
+        for response in frame.states {
+            if let Some(partition) = self.stream.partition(response.subscription) {
+                let waits = partition.subscription_state(&self.stream, response);
                 self.retry_if_waiting(&partition, waits);
             }
         }

@@ -46,7 +46,7 @@ impl LeaderConnection {
                 partition.unsubscribed(send_stream.key(subscription));
             }
         }
-        for subscription in frame.without_room {
+        for subscription in frame.without_space {
             if let Some(partition) = send_stream.partition(subscription) {
                 partition.follower_disk_full(send_stream.key(subscription));
             }
@@ -61,8 +61,8 @@ impl LeaderConnection {
         }
         // Processed last, because the rest of the frame may end subscriptions.
         if frame.echo > 0 {
-            send_stream.probe_answered(frame.echo);
-            self.manager.probe_answered();
+            send_stream.on_probe_response(frame.echo);
+            self.manager.on_probe_response();
         }
     }
 
@@ -78,13 +78,13 @@ impl LeaderConnection {
     fn open_subscription(&self, subscribe: &pb::Subscribe) {
         let send_stream = &self.send_stream;
         let Ok(topic_id) = raftsman_rpc::id_from_bytes("topic_id", &subscribe.topic_id) else {
-            return send_stream.refuse(subscribe.subscription, ErrorCode::InvalidRequest, 0);
+            return send_stream.reject(subscribe.subscription, ErrorCode::InvalidRequest, 0);
         };
         let at = TopicIdPartition { topic_id: TopicId(topic_id), partition: subscribe.partition };
         let Some(partition) = self.manager.partition(at) else {
             // The partition is not on this broker, or not yet: the follower's metadata may be
             // newer.
-            return send_stream.refuse(subscribe.subscription, ErrorCode::NotLeaderOrFollower, 0);
+            return send_stream.reject(subscribe.subscription, ErrorCode::NotLeaderOrFollower, 0);
         };
         let request = SubscribeRequest {
             key: send_stream.key(subscribe.subscription),

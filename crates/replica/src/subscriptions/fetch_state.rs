@@ -8,7 +8,7 @@ use raftsman_rpc::replica as pb;
 use raftsman_types::{MonotonicTime, TopicIdPartition};
 
 /// The most subscriptions, and the most acks, in one frame.
-const PER_FRAME_MAX: usize = 1000;
+const MAX_PER_FRAME: usize = 1000;
 
 /// The inter-broker address of a leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub(super) struct FetchStreamState<R> {
     pub subscribe: Vec<pb::Subscribe>,
     pub unsubscribe: Vec<u32>,
     pub acks: BTreeMap<u32, pb::Ack>,
-    pub without_room: Vec<u32>,
+    pub without_space: Vec<u32>,
     pub throttled: Allowances,
     /// Allowances that the leader has not been told yet.
     pub allowances: BTreeMap<u32, pb::Allowance>,
@@ -60,7 +60,7 @@ impl<R> Default for FetchStreamState<R> {
             subscribe: Vec::new(),
             unsubscribe: Vec::new(),
             acks: BTreeMap::new(),
-            without_room: Vec::new(),
+            without_space: Vec::new(),
             throttled: Allowances::default(),
             allowances: BTreeMap::new(),
             rate_changes: 0,
@@ -80,14 +80,14 @@ impl<R> FetchStreamState<R> {
         // subscription therefore go into a later frame. Otherwise the leader would not know the
         // subscription yet, and the lost ack may have been the last one.
         let unknown = self.subscribe.first().map_or(u32::MAX, |first| first.subscription);
-        let subscribes = self.subscribe.len().min(PER_FRAME_MAX);
+        let subscribes = self.subscribe.len().min(MAX_PER_FRAME);
         frame.subscribe.extend(self.subscribe.drain(..subscribes));
         frame.unsubscribe = self.unsubscribe.extract_if(.., |named| *named < unknown).collect();
-        frame.without_room = self.without_room.extract_if(.., |named| *named < unknown).collect();
+        frame.without_space = self.without_space.extract_if(.., |named| *named < unknown).collect();
         frame.acks.reserve(self.acks.len());
         frame.acks.extend(self.acks.extract_if(..unknown, |_, _| true).map(|(_, ack)| ack));
         frame.allowances.extend(self.allowances.extract_if(..unknown, |_, _| true).map(|(_, allowance)| allowance));
-        if self.subscribe.is_empty() && self.unsubscribe.is_empty() && self.without_room.is_empty() {
+        if self.subscribe.is_empty() && self.unsubscribe.is_empty() && self.without_space.is_empty() {
             // The probe is answered only after all ends of subscriptions were sent. Otherwise the
             // answer would confirm a leader that another broker, even this one, may have replaced.
             frame.echo = self.probe.take().unwrap_or_default();
@@ -96,7 +96,7 @@ impl<R> FetchStreamState<R> {
             || frame.echo > 0
             || !frame.subscribe.is_empty()
             || !frame.unsubscribe.is_empty()
-            || !frame.without_room.is_empty()
+            || !frame.without_space.is_empty()
             || !frame.acks.is_empty()
             || !frame.allowances.is_empty();
         if !says && self.credit < credit_due {
@@ -128,7 +128,7 @@ impl<R> FetchStreamState<R> {
         self.subscribe.clear();
         self.unsubscribe.clear();
         self.acks.clear();
-        self.without_room.clear();
+        self.without_space.clear();
         self.throttled.clear();
         self.allowances.clear();
         self.probe = None;
@@ -145,13 +145,13 @@ mod tests {
     fn names(frame: &pb::FollowerFrame) -> (Vec<u32>, Vec<u32>, Vec<u32>, Vec<u32>) {
         let subscribe = frame.subscribe.iter().map(|s| s.subscription).collect();
         let acks = frame.acks.iter().map(|a| a.subscription).collect();
-        (subscribe, frame.unsubscribe.clone(), frame.without_room.clone(), acks)
+        (subscribe, frame.unsubscribe.clone(), frame.without_space.clone(), acks)
     }
 
     fn say(state: &mut FetchStreamState, subscriptions: impl IntoIterator<Item = u32>) {
         for subscription in subscriptions {
             state.unsubscribe.push(subscription);
-            state.without_room.push(subscription);
+            state.without_space.push(subscription);
             state.acks.insert(subscription, pb::Ack { subscription, ..Default::default() });
         }
     }
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_is_answered_after_all_earlier_subscriptions_and_their_ends() {
+    fn a_probe_gets_a_response_after_all_earlier_subscriptions_and_their_ends() {
         let mut state = FetchStreamState { probe: Some(7), ..FetchStreamState::default() };
         state.subscribe.push(pb::Subscribe { subscription: 5, ..Default::default() });
         say(&mut state, [5]);
@@ -180,13 +180,13 @@ mod tests {
     #[test]
     fn the_order_is_kept_with_more_subscriptions_than_fit_into_a_frame() {
         let mut state = FetchStreamState::default();
-        let all = PER_FRAME_MAX as u32 + 1;
+        let all = MAX_PER_FRAME as u32 + 1;
         state.subscribe.extend((0..all).map(|subscription| pb::Subscribe { subscription, ..Default::default() }));
         say(&mut state, 0..all);
         let frames: Vec<_> = std::iter::from_fn(|| state.take_frame(1)).map(|frame| names(&frame)).collect();
         let lengths = |(s, u, w, a): &(Vec<u32>, Vec<u32>, Vec<u32>, Vec<u32>)| [s.len(), u.len(), w.len(), a.len()];
         let lengths: Vec<_> = frames.iter().map(lengths).collect();
-        let most = PER_FRAME_MAX;
+        let most = MAX_PER_FRAME;
         assert_eq!(lengths, [[most, 0, 0, 0], [1, most, most, most], [0, 1, 1, 1]]);
     }
 }

@@ -157,7 +157,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         };
         state.by_partition.remove(&at);
         self.refund(state.forget(subscription));
-        state.without_room.push(subscription);
+        state.without_space.push(subscription);
         drop(state);
         self.waker.wake();
     }

@@ -20,9 +20,9 @@ pub(super) struct SendStreamState<R> {
     pub catch_up: CatchUpWindow,
     /// Bytes that the followers' own quotas allow, for throttled subscriptions.
     pub allowances: BTreeMap<u32, u64>,
-    pub answers: VecDeque<pb::SubscriptionState>,
-    /// The bytes of producer states in `answers`.
-    pub answer_bytes: usize,
+    pub responses: VecDeque<pb::SubscriptionState>,
+    /// The bytes of producer states in `responses`.
+    pub response_bytes: usize,
     /// Subscriptions whose followers do not know the current high watermark.
     pub stale: Vec<u32>,
     /// Whether to send those high watermarks now, even without other data.
@@ -65,8 +65,8 @@ impl<R> SendStreamState<R> {
             throttled: Vec::new(),
             catch_up: CatchUpWindow::new(catch_up_bytes),
             allowances: BTreeMap::new(),
-            answers: VecDeque::new(),
-            answer_bytes: 0,
+            responses: VecDeque::new(),
+            response_bytes: 0,
             stale: Vec::new(),
             tell_stale: false,
             credit: 0,

@@ -8,23 +8,23 @@ use parking_lot::Mutex;
 use raftsman_log::ColdRead;
 use raftsman_replication::SubscriptionKey;
 use raftsman_rpc::replica as pb;
-use raftsman_rpc::replica::subscription_state::State as Answer;
+use raftsman_rpc::replica::subscription_state::State as Reply;
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, Offset};
 
 use super::replica::{FollowerRead, SendDelay, StreamOwner, StreamedReplica, TicksStreams};
 use super::send_state::{ReadySubscription, SendStreamState, Subscription};
 use crate::contact::heartbeats::{from_micros, micros};
-use crate::disk::COLD_READS_MAX;
+use crate::disk::MAX_COLD_READS;
 use crate::wakes::wake_soon;
 
 /// The most answers in one frame.
-const ANSWERS_MAX: usize = 1000;
+const MAX_RESPONSES: usize = 1000;
 /// The most bytes of producer states in one frame. The last answer may exceed it.
-const ANSWER_BYTES_MAX: usize = 512 << 10;
+const MAX_RESPONSE_BYTES: usize = 512 << 10;
 /// The most bytes of producer states that wait to be sent. The last answer may exceed it.
-const QUEUED_BYTES_MAX: usize = 4 << 20;
+const MAX_QUEUED_BYTES: usize = 4 << 20;
 /// The most data entries in one frame.
-const PIECES_MAX: usize = 1000;
+const MAX_PIECES: usize = 1000;
 
 /// The leader's side of one follower's stream: the follower's subscriptions, and what has to be
 /// sent for them.
@@ -47,8 +47,8 @@ pub(crate) struct SendStream<O: StreamOwner> {
 }
 
 /// The bytes of producer states in an answer.
-fn producers_in(answer: &pb::SubscriptionState) -> usize {
-    if let Some(Answer::Refused(refused)) = &answer.state { refused.producers.len() } else { 0 }
+fn producers_in(response: &pb::SubscriptionState) -> usize {
+    if let Some(Reply::Rejected(rejected)) = &response.state { rejected.producers.len() } else { 0 }
 }
 
 impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
@@ -102,7 +102,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
 
     /// Records the follower's answer to a probe. Before it answers, a follower ends all
     /// subscriptions that it no longer follows.
-    pub fn probe_answered(&self, probe: u64) {
+    pub fn on_probe_response(&self, probe: u64) {
         // A probe cannot have been sent in the future, whatever the follower claims.
         self.probed.fetch_max(probe.min(micros(self.owner.now())), Ordering::AcqRel);
     }
@@ -114,16 +114,16 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
     }
 
     pub fn diverge(&self, subscription: u32, epoch: LeaderEpoch, end_offset: Offset) {
-        self.answer(subscription, Answer::Diverging(pb::Diverging { epoch: epoch.0, end_offset }));
+        self.respond(subscription, Reply::Diverging(pb::Diverging { epoch: epoch.0, end_offset }));
     }
 
-    pub fn refuse(&self, subscription: u32, error: ErrorCode, log_start_offset: Offset) {
-        self.refuse_with_producers(subscription, error, log_start_offset, Bytes::new(), None);
+    pub fn reject(&self, subscription: u32, error: ErrorCode, log_start_offset: Offset) {
+        self.reject_with_producers(subscription, error, log_start_offset, Bytes::new(), None);
     }
 
     /// Refuses a follower that has to start at the log's start offset. Sends it the producer states
     /// that it cannot read from the log.
-    pub fn refuse_with_producers(
+    pub fn reject_with_producers(
         &self,
         subscription: u32,
         error: ErrorCode,
@@ -131,25 +131,25 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         producers: Bytes,
         compacted_upto: Option<Offset>,
     ) {
-        if !producers.is_empty() && self.state.lock().answer_bytes > QUEUED_BYTES_MAX {
+        if !producers.is_empty() && self.state.lock().response_bytes > MAX_QUEUED_BYTES {
             // The follower subscribes again in a moment.
-            return self.refuse(subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
+            return self.reject(subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
         }
         let error_code = i32::from(error.code());
-        self.answer(
+        self.respond(
             subscription,
-            Answer::Refused(pb::Refused { error_code, log_start_offset, producers, compacted_upto }),
+            Reply::Rejected(pb::Rejected { error_code, log_start_offset, producers, compacted_upto }),
         );
     }
 
     /// Ends a subscription and tells the follower why.
-    fn answer(&self, subscription: u32, answer: Answer) {
+    fn respond(&self, subscription: u32, response: Reply) {
         let mut state = self.state.lock();
         state.forget(subscription);
         if !state.closed {
-            let answer = pb::SubscriptionState { subscription, state: Some(answer) };
-            state.answer_bytes += producers_in(&answer);
-            state.answers.push_back(answer);
+            let response = pb::SubscriptionState { subscription, state: Some(response) };
+            state.response_bytes += producers_in(&response);
+            state.responses.push_back(response);
         }
         drop(state);
         self.waker.wake();
@@ -306,7 +306,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         // Registered first, so that whatever arrives while the frame is built wakes the task again.
         self.waker.register(cx.waker());
         let mut frame = pb::LeaderFrame::default();
-        if !self.take_answers(&mut frame) {
+        if !self.take_responses(&mut frame) {
             return Poll::Ready(None);
         }
         self.take_data(&mut frame, frame_bytes);
@@ -318,15 +318,15 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         if is_empty { Poll::Pending } else { Poll::Ready(Some(frame)) }
     }
 
-    fn take_answers(&self, frame: &mut pb::LeaderFrame) -> bool {
+    fn take_responses(&self, frame: &mut pb::LeaderFrame) -> bool {
         let mut state = self.state.lock();
         let mut bytes = 0;
-        while bytes < ANSWER_BYTES_MAX && frame.states.len() < ANSWERS_MAX {
-            let Some(answer) = state.answers.pop_front() else { break };
-            bytes += producers_in(&answer);
-            frame.states.push(answer);
+        while bytes < MAX_RESPONSE_BYTES && frame.states.len() < MAX_RESPONSES {
+            let Some(response) = state.responses.pop_front() else { break };
+            bytes += producers_in(&response);
+            frame.states.push(response);
         }
-        state.answer_bytes -= bytes;
+        state.response_bytes -= bytes;
         if std::mem::take(&mut state.probe_requested) {
             frame.probe = micros(self.owner.now()).max(1);
         }
@@ -334,13 +334,13 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
     }
 
     fn take_data(self: &Arc<Self>, frame: &mut pb::LeaderFrame, frame_bytes: usize) {
-        frame.data.reserve(self.state.lock().ready.len().min(PIECES_MAX));
+        frame.data.reserve(self.state.lock().ready.len().min(MAX_PIECES));
         let mut bytes = 0;
-        while bytes < frame_bytes && frame.data.len() < PIECES_MAX {
+        while bytes < frame_bytes && frame.data.len() < MAX_PIECES {
             let Some(ready) = self.state.lock().next_ready() else { break };
             let (subscription, key) = (ready.subscription, self.key(ready.subscription));
             let max_bytes = frame_bytes - bytes;
-            let may_wait = ready.cold_reads >= COLD_READS_MAX;
+            let may_wait = ready.cold_reads >= MAX_COLD_READS;
             let ReadySubscription { from, allowance, may_catch_up, .. } = ready;
             let read = FollowerRead { key, from, max_bytes, may_wait, allowance, may_catch_up };
             let piece = match ready.partition.read_for_follower(&read) {
@@ -384,7 +384,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
             let stays = cold.load();
             let mut state = send_stream.state.lock();
             let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
-            entry.cold_reads = if stays { entry.cold_reads + 1 } else { COLD_READS_MAX };
+            entry.cold_reads = if stays { entry.cold_reads + 1 } else { MAX_COLD_READS };
             state.ready.push_back(subscription);
             drop(state);
             send_stream.waker.wake();
@@ -425,8 +425,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
         drop(state);
         for (subscription, partition) in due {
-            let answer = Answer::Watermarks(partition.watermarks());
-            frame.states.push(pb::SubscriptionState { subscription, state: Some(answer) });
+            let response = Reply::Watermarks(partition.watermarks());
+            frame.states.push(pb::SubscriptionState { subscription, state: Some(response) });
         }
     }
 }

@@ -15,7 +15,7 @@ pub(crate) fn stream_count(image: &MetadataImage, config: &ReplicaConfig) -> usi
     dynamic
         .and_then(|count| usize::try_from(count).ok())
         .unwrap_or(config.fetchers)
-        .clamp(1, node::REPLICA_FETCHERS_MAX)
+        .clamp(1, node::MAX_REPLICA_FETCHERS)
 }
 
 /// The index of a partition's stream.

@@ -3,7 +3,7 @@
 use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::AT;
-use super::deleted_topics::{delete, folders, undelete};
+use super::deleted_topics::{delete, directories, undelete};
 use super::moving_directories::broker::{A, B, Broker, create_topic};
 
 const OTHER: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([8; 16])), partition: 0 };
@@ -33,10 +33,10 @@ fn an_undeleted_replica_is_kept_until_its_name_is_free() {
     let mut broker = with_orders();
     broker.change(|image| delete(image, AT.topic_id));
     broker.change(|image| create_topic(image, OTHER, "Orders", A));
-    let before = folders(&broker);
+    let before = directories(&broker);
     assert_eq!(before[0], "Orders-0");
     broker.change(|image| undelete(image, "orders"));
-    assert_eq!(folders(&broker), before);
+    assert_eq!(directories(&broker), before);
     broker.change(|image| delete(image, OTHER.topic_id));
     broker.restart(false);
     broker.check("after a restart", "/a");

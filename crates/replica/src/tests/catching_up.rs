@@ -102,7 +102,7 @@ fn a_follower_that_flushes_nothing_gets_one_window_a_tick() {
 }
 
 #[test]
-fn each_flush_makes_room_at_once() {
+fn each_flush_makes_space_at_once() {
     let (_cluster, mut follower) = Follower::behind(2);
     while follower.log_end_offset < MISSED_BATCHES {
         assert!(follower.receive() > 0, "at offset {}", follower.log_end_offset);
@@ -111,7 +111,7 @@ fn each_flush_makes_room_at_once() {
 }
 
 #[test]
-fn each_write_makes_room_at_once_if_the_topic_is_not_flushed() {
+fn each_write_makes_space_at_once_if_the_topic_is_not_flushed() {
     let (cluster, mut follower) = Follower::behind(2);
     let settings = Arc::new([("durability".into(), "written".into())].into());
     cluster.controller.change(|image| drop(image.configs.insert(ConfigResource::topic("orders"), settings)));

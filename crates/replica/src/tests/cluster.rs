@@ -29,7 +29,7 @@ use crate::{
 
 /// The partition that most tests use.
 pub const AT: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition: 0 };
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Decides like the real controller, one change at a time, and publishes to all brokers at once.
 #[derive(Default)]
@@ -115,28 +115,28 @@ impl Controller {
 
     fn decide(&self, change: &IsrChange) -> IsrChangeResult {
         let current = self.partition();
-        let refuse = |error| IsrChangeResult { at: change.at, error };
+        let reject = |error| IsrChangeResult { at: change.at, error };
         if change.leader_epoch != current.leader_epoch {
-            return refuse(ErrorCode::FencedLeaderEpoch);
+            return reject(ErrorCode::FencedLeaderEpoch);
         }
         if let Some(log_epoch) = change.log_epoch {
             self.change_partition(|partition| partition.leader_epoch = log_epoch.next());
-            return refuse(ErrorCode::None);
+            return reject(ErrorCode::None);
         }
         if let Some(intact) = change.intact_replica {
             // Only a follower names the present leader. The tests have no third replica then.
             let isr = if current.leader == Some(intact) { vec![intact] } else { current.isr };
             self.elect(intact.0, &Vec::from_iter(isr.iter().map(|id| id.0)));
-            return refuse(ErrorCode::None);
+            return reject(ErrorCode::None);
         }
         if change.partition_epoch != current.partition_epoch {
-            return refuse(ErrorCode::InvalidUpdateVersion);
+            return reject(ErrorCode::InvalidUpdateVersion);
         }
         let image = self.state.lock().image.clone();
         let eligible =
             |(id, epoch): &(BrokerId, BrokerEpoch)| image.is_active(*id) && image.broker_epoch(*id) == Some(*epoch);
         if !change.new_isr.iter().all(eligible) {
-            return refuse(ErrorCode::IneligibleReplica);
+            return reject(ErrorCode::IneligibleReplica);
         }
         self.change_partition(|partition| {
             partition.isr = change.new_isr.iter().map(|(id, _)| *id).collect();
@@ -312,7 +312,7 @@ impl Cluster {
     pub fn kill(&mut self, id: i32) {
         let node = self.nodes.remove(&id).expect("it runs");
         self.controller.state.lock().managers.remove(&BrokerId(id));
-        node.runtime.shutdown_timeout(PATIENCE);
+        node.runtime.shutdown_timeout(WAIT_TIMEOUT);
         drop(node.manager);
         self.await_unlocked(id);
     }
@@ -322,7 +322,7 @@ impl Cluster {
         let node = self.nodes.remove(&id).expect("it runs");
         self.controller.state.lock().managers.remove(&BrokerId(id));
         assert!(node.manager.shutdown(), "a clean stop");
-        node.runtime.shutdown_timeout(PATIENCE);
+        node.runtime.shutdown_timeout(WAIT_TIMEOUT);
         drop(node.manager);
         self.await_unlocked(id);
     }
@@ -345,15 +345,15 @@ impl Cluster {
     pub fn produce(&self, leader: i32, acks: Acks, values: &[&str]) -> Result<Appended, AppendError> {
         let appended = self.manager(leader).append(AT, batch(values), acks, AppendOrigin::Client)?;
         if acks == Acks::All {
-            self.committed(leader, appended, PATIENCE)?;
+            self.committed(leader, appended, WAIT_TIMEOUT)?;
         }
         Ok(appended)
     }
 
-    pub fn committed(&self, leader: i32, appended: Appended, patience: Duration) -> Result<(), AppendError> {
+    pub fn committed(&self, leader: i32, appended: Appended, max_wait: Duration) -> Result<(), AppendError> {
         let node = &self.nodes[&leader];
         node.runtime.block_on(async {
-            let deadline = tokio::time::Instant::now() + patience;
+            let deadline = tokio::time::Instant::now() + max_wait;
             node.manager.committed(AT, appended.leader_epoch, appended.last_offset, deadline).await
         })
     }
@@ -436,7 +436,7 @@ pub fn now_ms() -> i64 {
 
 /// Waits until a condition holds. The deadline only ends a test that has failed.
 pub fn await_condition(what: &str, condition: impl Fn() -> bool) {
-    let until = Instant::now() + 3 * PATIENCE;
+    let until = Instant::now() + 3 * WAIT_TIMEOUT;
     while !condition() {
         assert!(Instant::now() < until, "waited too long in vain for this: {what}");
         std::thread::yield_now();

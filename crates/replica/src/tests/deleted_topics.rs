@@ -13,7 +13,7 @@ use raftsman_tiering::sim::MemoryBucket;
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition, Uuid, WallTime};
 
 use super::cluster::{AT, Cluster, await_condition, batch, idempotent_batch};
-use super::moving_directories::broker::{A, Broker, STEPS_MAX, create_topic};
+use super::moving_directories::broker::{A, Broker, MAX_STEPS, create_topic};
 use crate::{Acks, AppendOrigin, Clock, RemoteConfig, SystemClock};
 
 const OTHER: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([8; 16])), partition: 0 };
@@ -34,13 +34,13 @@ pub(super) fn undelete(image: &mut MetadataImage, name: &str) {
     image.replay_record(&MetadataRecord::MarkUndeleted { topic_id: AT.topic_id, partitions: 1 });
 }
 
-pub(super) fn folders(broker: &Broker) -> Vec<String> {
+pub(super) fn directories(broker: &Broker) -> Vec<String> {
     let entries = broker.fs.list(Path::new("/a")).unwrap().into_iter();
     entries.filter(|entry| entry.is_directory).map(|entry| entry.name).collect()
 }
 
-fn kept_folder(broker: &Broker) -> PathBuf {
-    Path::new("/a").join(folders(broker).iter().find(|name| name.starts_with("kept_")).unwrap())
+fn kept_directory(broker: &Broker) -> PathBuf {
+    Path::new("/a").join(directories(broker).iter().find(|name| name.starts_with("kept_")).unwrap())
 }
 
 fn lost(broker: &Broker) -> Vec<TopicIdPartition> {
@@ -62,7 +62,7 @@ fn every_record_comes_back_whenever_the_power_fails() {
     for cuts in 0..8 {
         let mut broker = with_records();
         broker.change(|image| delete(image, AT.topic_id));
-        assert!(!folders(&broker).iter().any(|name| name.starts_with("orders")), "{:?}", folders(&broker));
+        assert!(!directories(&broker).iter().any(|name| name.starts_with("orders")), "{:?}", directories(&broker));
         if cuts & 1 != 0 {
             broker.restart(true);
         }
@@ -112,7 +112,7 @@ fn the_source_of_an_interrupted_move_does_not_come_back_instead_of_the_replica()
     for (misses_delete, misses_undelete) in [(false, false), (false, true), (true, false), (true, true)] {
         let mut broker = with_records();
         broker.move_to("/b").unwrap();
-        assert!((0..STEPS_MAX).any(|_| {
+        assert!((0..MAX_STEPS).any(|_| {
             broker.settle();
             broker.replicas.step_move() && broker.place() == Path::new("/b")
         }));
@@ -121,7 +121,7 @@ fn the_source_of_an_interrupted_move_does_not_come_back_instead_of_the_replica()
             true => delete(&mut broker.image, AT.topic_id),
             false => broker.change(|image| delete(image, AT.topic_id)),
         }
-        assert_eq!(folders(&broker), ["orders-0"]);
+        assert_eq!(directories(&broker), ["orders-0"]);
         if misses_undelete {
             undelete(&mut broker.image, "orders");
         }
@@ -179,7 +179,7 @@ fn a_broker_that_misses_the_deletion_keeps_the_replica_or_renames_it() {
         }
         broker.settle();
         assert_eq!(broker.values(), broker.acked, "{is_down} {misses_both}");
-        assert_eq!(folders(&broker), ["old-0", "orders-0"]);
+        assert_eq!(directories(&broker), ["old-0", "orders-0"]);
     }
 }
 
@@ -189,7 +189,7 @@ fn the_files_go_when_the_time_is_over_also_while_the_broker_is_down() {
         let mut broker = with_records();
         broker.change(|image| delete(image, AT.topic_id));
         broker.settle();
-        assert_eq!(folders(&broker).len(), 1);
+        assert_eq!(directories(&broker).len(), 1);
         let forget = |image: &mut MetadataImage| drop(image.deleted_topics.remove(&AT.topic_id));
         if is_down {
             forget(&mut broker.image);
@@ -198,23 +198,23 @@ fn the_files_go_when_the_time_is_over_also_while_the_broker_is_down() {
             broker.change(forget);
         }
         broker.settle();
-        assert_eq!(folders(&broker), [""; 0]);
+        assert_eq!(directories(&broker), [""; 0]);
     }
 }
 
 #[test]
 fn a_replica_without_all_its_files_is_reported_and_never_leads_empty() {
-    let damages: [fn(&Broker, &Path); 3] = [
+    let corruptions: [fn(&Broker, &Path); 3] = [
         |broker, kept| broker.fs.rename(kept, Path::new("/a/gone")).unwrap(),
         |broker, kept| broker.fs.remove_file(&kept.join("00000000000000000000.log")).unwrap(),
         |broker, kept| {
             broker.fs.open(&kept.join("00000000000000000000.log"), OpenMode::Create).unwrap().set_length(100).unwrap()
         },
     ];
-    for damage in damages {
+    for corruption in corruptions {
         let mut broker = with_records();
         broker.change(|image| delete(image, AT.topic_id));
-        damage(&broker, &kept_folder(&broker));
+        corruption(&broker, &kept_directory(&broker));
         broker.change(|image| undelete(image, "orders"));
         assert!(broker.replicas.manager().partition(AT).is_none());
         assert_eq!(lost(&broker), [AT]);
@@ -225,7 +225,7 @@ fn a_replica_without_all_its_files_is_reported_and_never_leads_empty() {
 }
 
 #[test]
-fn the_oldest_topic_is_given_up_before_a_write_is_refused() {
+fn the_oldest_topic_is_given_up_before_a_write_is_rejected() {
     let mut broker = Broker::start();
     broker.fs.set_capacity(Some(8 << 20));
     broker.change(|image| {
@@ -280,11 +280,11 @@ fn the_way_back_to_kafka_hides_kept_replicas() {
     broker.change(|image| delete(image, AT.topic_id));
     broker.fs.kill();
     LogDirectory::open(Arc::new(broker.fs.clone()), "/a").unwrap().prepare_for_kafka().unwrap();
-    assert_eq!(folders(&broker), ["__cluster_metadata-1.strays-future"]);
+    assert_eq!(directories(&broker), ["__cluster_metadata-1.strays-future"]);
 }
 
 #[test]
-fn the_lowest_live_broker_empties_abandoned_folders_after_the_delay_and_no_others() {
+fn the_lowest_live_broker_empties_abandoned_directories_after_the_delay_and_no_others() {
     static BUCKET: LazyLock<Arc<MemoryBucket>> = LazyLock::new(Arc::default);
     let cluster = Cluster::configured(2, 1, |config| {
         config.remote =
@@ -293,14 +293,14 @@ fn the_lowest_live_broker_empties_abandoned_folders_after_the_delay_and_no_other
     let (long_ago, now) = (WallTime(0), SystemClock::start().wall());
     cluster.controller.change(|image| {
         image.cluster_id = Some("c".into());
-        image.abandoned_folders.extend([(OTHER.topic_id, long_ago), (THIRD.topic_id, now)]);
+        image.abandoned_prefixes.extend([(OTHER.topic_id, long_ago), (THIRD.topic_id, now)]);
     });
     let unknown = TopicId(Uuid([3; 16]));
     let keys = [OTHER.topic_id, THIRD.topic_id, unknown].map(|id| format!("c/{id}/0/a.log"));
     keys.iter().for_each(|key| cluster.block_on(1, BUCKET.put(key, Vec::new())).unwrap());
-    assert_eq!(cluster.block_on(2, cluster.manager(2).empty_abandoned_folders()), []);
+    assert_eq!(cluster.block_on(2, cluster.manager(2).empty_abandoned_prefixes()), []);
     let backup = "c/backups/0000000000000-0-0.snapshot";
-    let empty = || cluster.block_on(1, cluster.manager(1).empty_abandoned_folders());
+    let empty = || cluster.block_on(1, cluster.manager(1).empty_abandoned_prefixes());
     cluster.block_on(1, BUCKET.put(backup, Vec::new())).unwrap();
     assert_eq!(empty(), [], "a backup from before the deletion is listed");
     cluster.block_on(1, BUCKET.delete(vec![backup.to_owned()])).unwrap();

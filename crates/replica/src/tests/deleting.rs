@@ -10,15 +10,15 @@ use raftsman_types::{BrokerId, ErrorCode, Offset};
 use super::cluster::{AT, Cluster, await_condition, idempotent_batch};
 use crate::{Acks, AppendOrigin, Appended, DeleteRecordsError, ReplicaConfig};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 const SHORT: Duration = Duration::from_millis(50);
 
 /// Deletes records and waits for all live replicas.
-fn delete(cluster: &Cluster, leader: i32, offset: Offset, patience: Duration) -> Result<Offset, DeleteRecordsError> {
+fn delete(cluster: &Cluster, leader: i32, offset: Offset, max_wait: Duration) -> Result<Offset, DeleteRecordsError> {
     let manager = cluster.manager(leader);
     let deleted = manager.delete_records(AT, offset)?;
     cluster.block_on(leader, async {
-        let deadline = tokio::time::Instant::now() + patience;
+        let deadline = tokio::time::Instant::now() + max_wait;
         manager.deleted(AT, deleted, deadline).await
     })
 }
@@ -34,10 +34,10 @@ fn starts(cluster: &Cluster) -> Vec<Offset> {
 }
 
 #[test]
-fn a_deletion_is_answered_when_it_would_survive_crashes_of_all_replicas() {
+fn a_deletion_gets_a_response_when_it_would_survive_crashes_of_all_replicas() {
     let mut cluster = Cluster::start(3, 2);
     fill(&cluster, 1, 10);
-    assert_eq!(delete(&cluster, 1, 4, PATIENCE), Ok(4));
+    assert_eq!(delete(&cluster, 1, 4, WAIT_TIMEOUT), Ok(4));
     assert_eq!(starts(&cluster), [4, 4, 4]);
     for id in 1..=3 {
         cluster.kill(id);
@@ -48,10 +48,10 @@ fn a_deletion_is_answered_when_it_would_survive_crashes_of_all_replicas() {
     }
     cluster.controller.elect(2, &[1, 2, 3]);
     // Deleted records stay deleted, and deleting fewer is not an error.
-    assert_eq!(delete(&cluster, 2, 2, PATIENCE), Ok(4));
-    assert_eq!(delete(&cluster, 2, 4, PATIENCE), Ok(4));
+    assert_eq!(delete(&cluster, 2, 2, WAIT_TIMEOUT), Ok(4));
+    assert_eq!(delete(&cluster, 2, 4, WAIT_TIMEOUT), Ok(4));
     cluster.produce(2, Acks::All, &["new"]).unwrap();
-    assert_eq!(delete(&cluster, 2, 11, PATIENCE), Ok(11), "all that is committed can go");
+    assert_eq!(delete(&cluster, 2, 11, WAIT_TIMEOUT), Ok(11), "all that is committed can go");
     assert_eq!(starts(&cluster), [11, 11, 11]);
 }
 
@@ -64,7 +64,7 @@ fn minus_one_deletes_all_committed_records_and_others_cannot_be_deleted() {
     assert_eq!(cluster.manager(1).delete_records(AT, -2), out_of_range(-2));
     assert_eq!(cluster.manager(2).delete_records(AT, 1), Err(DeleteRecordsError::NotLeaderOrFollower));
     assert_eq!(starts(&cluster), [0, 0, 0]);
-    assert_eq!(delete(&cluster, 1, -1, PATIENCE), Ok(3));
+    assert_eq!(delete(&cluster, 1, -1, WAIT_TIMEOUT), Ok(3));
     fill(&cluster, 1, 1);
     assert_eq!(starts(&cluster), [3, 3, 3]);
     assert_eq!(cluster.state(1).log_end_offset, 4);
@@ -81,11 +81,11 @@ fn records_of_a_compacted_topic_cannot_be_deleted() {
         });
     };
     set_policy("compact");
-    let refused = cluster.manager(1).delete_records(AT, 1);
-    assert_eq!(refused, Err(DeleteRecordsError::PolicyViolation));
-    assert_eq!(refused.unwrap_err().error_code(), ErrorCode::PolicyViolation);
+    let rejected = cluster.manager(1).delete_records(AT, 1);
+    assert_eq!(rejected, Err(DeleteRecordsError::PolicyViolation));
+    assert_eq!(rejected.unwrap_err().error_code(), ErrorCode::PolicyViolation);
     set_policy("compact,delete");
-    assert_eq!(delete(&cluster, 1, 1, PATIENCE), Ok(1));
+    assert_eq!(delete(&cluster, 1, 1, WAIT_TIMEOUT), Ok(1));
 }
 
 #[test]
@@ -97,15 +97,15 @@ fn a_silent_follower_delays_a_deletion_until_it_is_fenced() {
     assert_eq!(delete(&cluster, 1, 5, SHORT), Err(DeleteRecordsError::TimedOut));
     assert_eq!(cluster.state(1).log_start_offset, 5, "the deletion continues");
     cluster.controller.fence(&[3]);
-    assert_eq!(delete(&cluster, 1, 5, PATIENCE), Ok(5));
+    assert_eq!(delete(&cluster, 1, 5, WAIT_TIMEOUT), Ok(5));
     cluster.controller.elect(2, &[1, 2]);
     assert_eq!(cluster.manager(1).delete_records(AT, 6), Err(DeleteRecordsError::NotLeaderOrFollower));
     fill(&cluster, 2, 1);
-    assert_eq!(delete(&cluster, 2, 7, PATIENCE), Ok(7));
+    assert_eq!(delete(&cluster, 2, 7, WAIT_TIMEOUT), Ok(7));
     // The broker returns with an earlier log start than its leader's.
     cluster.boot(3);
     await_condition("the third one has followed", || cluster.state(3).log_start_offset == 7);
-    assert_eq!(delete(&cluster, 2, 7, PATIENCE), Ok(7));
+    assert_eq!(delete(&cluster, 2, 7, WAIT_TIMEOUT), Ok(7));
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn a_waiting_deletion_fails_when_the_leader_changes() {
     cluster.kill(3);
     let deleted = cluster.manager(1).delete_records(AT, 1).unwrap();
     let outcome = cluster.block_on(1, async {
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let deadline = tokio::time::Instant::now() + WAIT_TIMEOUT;
         let mut waiting = std::pin::pin!(cluster.manager(1).deleted(AT, deleted, deadline));
         let waits = std::future::poll_fn(|cx| Poll::Ready(waiting.as_mut().poll(cx).is_pending())).await;
         assert!(waits, "the third one is not dead for the controller");
@@ -132,13 +132,13 @@ fn a_new_replica_starts_within_a_batch_if_its_leaders_log_does() {
     cluster.kill(3);
     cluster.controller.fence(&[3]);
     std::fs::remove_dir_all(cluster.path(3).join("orders-0")).unwrap();
-    assert_eq!(delete(&cluster, 1, 2, PATIENCE), Ok(2));
+    assert_eq!(delete(&cluster, 1, 2, WAIT_TIMEOUT), Ok(2));
     cluster.boot(3);
     await_condition("broker 3 has all records", || {
         let state = cluster.state(3);
         (state.log_start_offset, state.log_end_offset) == (2, 4)
     });
-    assert_eq!(delete(&cluster, 1, 2, PATIENCE), Ok(2));
+    assert_eq!(delete(&cluster, 1, 2, WAIT_TIMEOUT), Ok(2));
     cluster.kill(3);
     cluster.boot(3);
     assert_eq!(cluster.state(3).log_start_offset, 2, "that the whole batch is in its file does not matter");
@@ -157,7 +157,7 @@ fn a_follower_starts_its_log_where_retention_has_moved_the_leaders() {
     });
     await_condition("retention has emptied both", || starts(&cluster) == [4, 4]);
     // Both know that the other one's log start would survive a crash.
-    assert_eq!(delete(&cluster, 1, 4, PATIENCE), Ok(4));
+    assert_eq!(delete(&cluster, 1, 4, WAIT_TIMEOUT), Ok(4));
 }
 
 fn append_first(cluster: &Cluster, leader: i32) -> Appended {
@@ -174,8 +174,8 @@ fn a_replica_that_starts_after_deleted_records_knows_their_producers() {
     cluster.kill(2);
     cluster.controller.fence(&[2]);
     let first = append_first(&cluster, 1);
-    cluster.committed(1, first, PATIENCE).unwrap();
-    assert_eq!(delete(&cluster, 1, 1, PATIENCE), Ok(1));
+    cluster.committed(1, first, WAIT_TIMEOUT).unwrap();
+    assert_eq!(delete(&cluster, 1, 1, WAIT_TIMEOUT), Ok(1));
     cluster.boot(2);
     await_in_sync(&cluster, 2);
     cluster.controller.elect(2, &[1, 2]);
@@ -197,7 +197,7 @@ fn a_tail_of_an_epoch_that_its_leader_has_deleted_is_not_kept() {
     cluster.boot(2);
     cluster.controller.elect(2, &[2]);
     fill(&cluster, 2, 3);
-    assert_eq!(delete(&cluster, 2, 2, PATIENCE), Ok(2), "with it goes all of the first epoch");
+    assert_eq!(delete(&cluster, 2, 2, WAIT_TIMEOUT), Ok(2), "with it goes all of the first epoch");
     cluster.boot(1);
     await_in_sync(&cluster, 1);
     cluster.controller.elect(1, &[1, 2]);

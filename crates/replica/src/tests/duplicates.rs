@@ -53,17 +53,17 @@ fn copies_that_have_diverged_are_both_kept_whichever_is_longer() {
 
 #[test]
 fn an_older_copy_is_not_claimed_in_place_of_one_that_is_missing_or_corrupt() {
-    let damages: [fn(&Broker); 2] = [
+    let corruptions: [fn(&Broker); 2] = [
         |broker| broker.fs.rename(Path::new("/b/orders-0"), Path::new("/gone")).unwrap(),
         |broker| broker.fs.remove_file(Path::new("/b/orders-0/00000000000000000000.log")).unwrap(),
     ];
-    for damage in damages {
+    for corruption in corruptions {
         let mut broker = Broker::start();
         broker.produce("old");
         with_second_copy(&mut broker, |broker| {
             (0..2).for_each(|_| broker.produce("new"));
             assert!(broker.replicas.manager().shutdown());
-            damage(broker);
+            corruption(broker);
         });
         assert!(broker.replicas.manager().missing().gone.contains(&AT));
         assert_eq!(broker.image.partition(AT).unwrap().directories, [B]);
@@ -71,7 +71,7 @@ fn an_older_copy_is_not_claimed_in_place_of_one_that_is_missing_or_corrupt() {
 }
 
 #[test]
-fn journalled_records_of_a_folder_that_is_missing_for_one_start_can_be_put_back() {
+fn journalled_records_of_a_directory_that_is_missing_for_one_start_can_be_put_back() {
     let mut broker = Broker::start();
     (0..3).for_each(|_| broker.produce("in the segment"));
     broker.writes_behind = false;

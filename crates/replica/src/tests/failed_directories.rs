@@ -13,7 +13,7 @@ use tokio::runtime::Runtime;
 
 use super::cluster::{AT, await_condition, batch, registration};
 use crate::{
-    Acks, AppendError, AppendOrigin, BoxFuture, ControllerLink, FetchError, HeartbeatAnswer, Isolation, IsrChange,
+    Acks, AppendError, AppendOrigin, BoxFuture, ControllerLink, FetchError, HeartbeatOutcome, Isolation, IsrChange,
     IsrChangeFailure, IsrChangeResult, MissingReplicas, OpenError, ReplicaConfig, ReplicaManager,
 };
 
@@ -177,7 +177,7 @@ impl Rig {
 impl Node {
     fn publish(&self, before: &MetadataImage, image: &MetadataImage) {
         self.0.publish(&MetadataDelta::between(before, image), &Arc::new(image.clone()));
-        self.0.controller_heard(std::time::Instant::now(), &HeartbeatAnswer::default());
+        self.0.controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default());
     }
 
     fn append(&self, partition: i32) -> Result<i64, AppendError> {

@@ -38,8 +38,8 @@ fn a_failed_flush_takes_the_directory_offline_and_is_never_repeated() {
     let described = cluster.manager(1).describe_directories();
     assert_eq!((described.len(), described[0].is_offline, described[0].replicas.len()), (1, true, 0));
     assert_eq!(cluster.manager(1).delete_records(AT, 0), Err(DeleteRecordsError::Storage));
-    let refused = cluster.produce(1, Acks::Leader, &["c"]).unwrap_err();
-    assert_eq!(refused.error_code(), ErrorCode::KafkaStorageError);
+    let rejected = cluster.produce(1, Acks::Leader, &["c"]).unwrap_err();
+    assert_eq!(rejected.error_code(), ErrorCode::KafkaStorageError);
     let listed = cluster.manager(1).list_offset(AT, -1, Isolation::ReadUncommitted, None);
     assert_eq!(listed, Err(FetchError::Storage));
     // The controller elects another leader, which has all committed records.
@@ -52,7 +52,7 @@ fn a_failed_flush_takes_the_directory_offline_and_is_never_repeated() {
 }
 
 #[test]
-fn a_failed_write_answers_with_a_storage_error() {
+fn a_failed_write_returns_a_storage_error() {
     let (cluster, memory) = with_memory(1, 1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     fail(&memory, FaultTarget::Write);
@@ -70,14 +70,14 @@ fn a_power_failure_of_the_leader_loses_no_acknowledged_record() {
     cluster.kill(1);
     memory.crash();
     cluster.boot(1);
-    assert_eq!(cluster.manager(1).damaged(), []);
+    assert_eq!(cluster.manager(1).corrupt(), []);
     cluster.controller.elect(1, &[1, 2]);
     cluster.produce(1, Acks::All, &["d"]).unwrap();
     assert_eq!(cluster.values(1), ["a", "b", "c", "d"]);
 }
 
 #[test]
-fn a_replica_damaged_below_the_flushed_offset_is_reported_and_copied_again() {
+fn a_replica_corrupt_below_the_flushed_offset_is_reported_and_copied_again() {
     let mut cluster = Cluster::configured(2, 1, |config| config.checkpoint_interval = Duration::from_millis(20));
     cluster.produce(1, Acks::All, &["a", "b"]).unwrap();
     cluster.produce(1, Acks::All, &["c"]).unwrap();
@@ -93,7 +93,7 @@ fn a_replica_damaged_below_the_flushed_offset_is_reported_and_copied_again() {
     std::fs::write(&segment, bytes).unwrap();
     cluster.boot(2);
     await_condition("broker 2 is in sync", || cluster.controller.partition().isr.contains(&BrokerId(2)));
-    assert_eq!(cluster.manager(2).damaged(), [], "it is copied by now");
+    assert_eq!(cluster.manager(2).corrupt(), [], "it is copied by now");
     cluster.controller.elect(2, &[1, 2]);
     cluster.produce(2, Acks::All, &["d"]).unwrap();
     assert_eq!(cluster.values(2), ["a", "b", "c", "d"]);
@@ -114,7 +114,7 @@ fn a_corrupt_checkpoint_is_rewritten_while_the_broker_runs() {
 }
 
 #[test]
-fn a_damaged_replica_that_the_isr_contains_is_not_changed() {
+fn a_corrupt_replica_that_the_isr_contains_is_not_changed() {
     let mut cluster = Cluster::configured(1, 1, |config| config.checkpoint_interval = Duration::from_millis(20));
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     let checkpoint = cluster.path(1).join("recovery-point-offset-checkpoint");
@@ -129,7 +129,7 @@ fn a_damaged_replica_that_the_isr_contains_is_not_changed() {
     std::fs::write(&segment, &bytes).unwrap();
     cluster.boot(1);
     cluster.controller.elect(1, &[1]);
-    assert_eq!(cluster.manager(1).damaged(), [AT]);
+    assert_eq!(cluster.manager(1).corrupt(), [AT]);
     assert_eq!(cluster.produce(1, Acks::All, &["b"]), Err(AppendError::NotLeaderOrFollower));
     assert_eq!(std::fs::read(&segment).unwrap(), bytes, "the only copy is not thrown away");
 }
@@ -176,7 +176,7 @@ fn a_replica_whose_old_messages_cannot_be_converted_is_never_deleted() {
         [&0_u64.to_be_bytes()[..], &14_u32.to_be_bytes(), &0xc38d_05ca_u32.to_be_bytes(), &[0, 7], &[0xff; 8]].concat();
     std::fs::write(&segment, &old).unwrap();
     cluster.boot(2);
-    assert_eq!(cluster.manager(2).damaged(), [AT]);
+    assert_eq!(cluster.manager(2).corrupt(), [AT]);
     assert_eq!(std::fs::read(&segment).unwrap(), old);
     cluster.kill(2);
     cluster.controller.fence(&[2]);

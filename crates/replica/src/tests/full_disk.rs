@@ -19,21 +19,21 @@ fn cluster_with_memory_disk(broker: i32, configure: fn(&mut ReplicaConfig)) -> (
 }
 
 #[test]
-fn a_leader_with_a_full_disk_refuses_only_writes() {
+fn a_leader_with_a_full_disk_rejects_only_writes() {
     let (cluster, disk) = cluster_with_memory_disk(1, |_| {});
     // A twentieth of the disk is reserved.
     disk.set_capacity(Some(1 << 20));
     let value = "x".repeat(10_000);
     let mut written = 0;
-    let refused = loop {
+    let rejected = loop {
         match cluster.produce(1, Acks::All, &[&value]) {
             Ok(_) => written += 1,
             Err(error) => break error,
         }
         assert!(written < 200, "the disk never fills");
     };
-    assert!(matches!(refused, AppendError::DiskFull { .. }), "{refused}");
-    assert_eq!(refused.error_code(), ErrorCode::KafkaStorageError);
+    assert!(matches!(rejected, AppendError::DiskFull { .. }), "{rejected}");
+    assert_eq!(rejected.error_code(), ErrorCode::KafkaStorageError);
     assert!(written > 80, "only {written} records went in");
     let manager = cluster.manager(1);
     assert_eq!(manager.full_directories(), [cluster.path(1)]);
@@ -56,7 +56,7 @@ fn a_leader_with_a_full_disk_refuses_only_writes() {
 }
 
 #[test]
-fn a_write_to_a_full_disk_is_refused_and_later_ones_succeed() {
+fn a_write_to_a_full_disk_is_rejected_and_later_ones_succeed() {
     let (cluster, disk) = cluster_with_memory_disk(1, |config| config.reserved_bytes = 0);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     disk.set_capacity(Some(0));

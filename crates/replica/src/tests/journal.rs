@@ -7,7 +7,7 @@ use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::ids;
-use super::moving_directories::broker::{A, Broker, STEPS_MAX, create_topic};
+use super::moving_directories::broker::{A, Broker, MAX_STEPS, create_topic};
 
 const SEGMENT: &str = "/a/orders-0/00000000000000000000.log";
 
@@ -84,13 +84,13 @@ fn the_journal_keeps_the_records_of_a_deleted_replica_until_it_is_closed() {
 }
 
 #[test]
-fn a_move_needs_no_room_for_journalled_records_on_the_old_disk() {
+fn a_move_needs_no_space_for_journalled_records_on_the_old_disk() {
     let mut broker = journalled();
     broker.writes_behind = false;
     let before = segment_bytes(&broker);
     let old = broker.fs.open(Path::new(SEGMENT), raftsman_log::fs::OpenMode::Read).unwrap();
     broker.move_to("/b").unwrap();
-    for _ in 0..STEPS_MAX {
+    for _ in 0..MAX_STEPS {
         if broker.replicas.step_move() && broker.place() == Path::new("/b") {
             break;
         }

@@ -11,7 +11,7 @@ use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_metadata::ConfigResource;
 use raftsman_types::{BrokerId, DirectoryId, Offset, TopicIdPartition, TopicPartition, Uuid};
 
-use self::broker::{Broker, STEPS_MAX, create_topic};
+use self::broker::{Broker, MAX_STEPS, create_topic};
 use super::cluster::{AT, idempotent_batch};
 use crate::{Acks, AppendOrigin, Clock, MoveReplicaError, ReplicaRole};
 
@@ -68,7 +68,7 @@ fn a_crash_at_any_step_loses_nothing() {
                 break;
             }
             steps += 1;
-            assert!(steps < STEPS_MAX, "the move does not end");
+            assert!(steps < MAX_STEPS, "the move does not end");
         }
     }
 }

@@ -29,9 +29,9 @@ fn await_rest(memory: &MemoryFs) {
     await_condition("the replica rests", || !memory.open_handles().iter().any(is_log));
 }
 
-fn await_refusal(memory: &MemoryFs) {
-    let before = memory.handles_refused();
-    await_condition("something wants a file", || memory.handles_refused() > before);
+fn await_rejection(memory: &MemoryFs) {
+    let before = memory.handles_rejected();
+    await_condition("something wants a file", || memory.handles_rejected() > before);
 }
 
 const FROM_THE_BEGINNING: FetchRead = FetchRead {
@@ -45,14 +45,14 @@ const FROM_THE_BEGINNING: FetchRead = FetchRead {
 };
 
 #[test]
-fn without_free_file_descriptors_a_leader_only_refuses_appends_and_reads() {
+fn without_free_file_descriptors_a_leader_only_rejects_appends_and_reads() {
     let (cluster, memory) = with_memory(1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     for _ in 0..3 {
         await_rest(&memory);
         memory.set_handles_left(0);
-        let refused = cluster.produce(1, Acks::Leader, &["b"]).unwrap_err();
-        assert_eq!((&refused, refused.error_code()), (&AppendError::TooManyOpenFiles, ErrorCode::KafkaStorageError));
+        let rejected = cluster.produce(1, Acks::Leader, &["b"]).unwrap_err();
+        assert_eq!((&rejected, rejected.error_code()), (&AppendError::TooManyOpenFiles, ErrorCode::KafkaStorageError));
         let manager = cluster.manager(1);
         let unread = [
             manager.fetch(AT, FROM_THE_BEGINNING).unwrap_err(),
@@ -77,7 +77,7 @@ fn without_free_file_descriptors_a_leader_only_refuses_appends_and_reads() {
     assert!(!is_written());
     memory.set_handles_left(0);
     cluster.manager(1).delete_records(AT, 1).unwrap();
-    await_refusal(&memory);
+    await_rejection(&memory);
     memory.set_handles_left(u64::MAX);
     await_condition("the checkpoint is written", is_written);
     assert_eq!(cluster.controller.offline(), []);
@@ -94,7 +94,7 @@ fn a_flush_without_free_file_descriptors_is_repeated_until_it_succeeds() {
     memory.set_handles_left(0);
     let appended = cluster.manager(1).append(AT, batch(&[&large]), Acks::All, AppendOrigin::Client).unwrap();
     for _ in 0..3 {
-        await_refusal(&memory);
+        await_rejection(&memory);
     }
     let state = cluster.state(1);
     assert_eq!((state.flushed_offset, state.log_end_offset), (1, 2));
@@ -112,7 +112,7 @@ fn a_follower_without_free_file_descriptors_catches_up_later() {
     await_rest(&memory);
     memory.set_handles_left(0);
     cluster.produce(1, Acks::Leader, &["b"]).unwrap();
-    await_refusal(&memory);
+    await_rejection(&memory);
     cluster.produce(1, Acks::Leader, &["c"]).unwrap();
     assert_eq!(cluster.state(2).log_end_offset, 1);
     memory.set_handles_left(u64::MAX);

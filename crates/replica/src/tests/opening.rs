@@ -29,7 +29,7 @@ const DIRECTORY: DirectoryId = DirectoryId(Uuid([3; 16]));
 /// Several times the number of replicas that are synced together.
 const REPLICAS: i32 = 300;
 const TORN: i32 = 71;
-const DAMAGED: i32 = 140;
+const CORRUPT: i32 = 140;
 
 #[derive(Default)]
 struct NoController {
@@ -83,9 +83,9 @@ fn fill(files: &LogDirectory) {
         }
     }
     // The checkpoint says that more of this log was flushed than it has.
-    let damaged = TopicPartition { topic: "many".into(), partition: DAMAGED };
-    std::fs::remove_file(files.partition_path("many", DAMAGED).join("recovery-point-cap")).unwrap();
-    files.write_recovery_points(&BTreeMap::from([(damaged, 7)])).unwrap();
+    let corrupt = TopicPartition { topic: "many".into(), partition: CORRUPT };
+    std::fs::remove_file(files.partition_path("many", CORRUPT).join("recovery-point-cap")).unwrap();
+    files.write_recovery_points(&BTreeMap::from([(corrupt, 7)])).unwrap();
 }
 
 #[test]
@@ -101,8 +101,8 @@ fn several_threads_open_many_replicas() {
         let link = Arc::new(NoController::default());
         let manager = ReplicaManager::open(config, vec![files], link.clone(), runtime.handle().clone()).unwrap();
         let at = |partition| TopicIdPartition { topic_id: TOPIC, partition };
-        assert_eq!(manager.damaged(), [at(DAMAGED)]);
-        let whole: Vec<TopicIdPartition> = (0..REPLICAS).filter(|i| *i != DAMAGED).map(at).collect();
+        assert_eq!(manager.corrupt(), [at(CORRUPT)]);
+        let whole: Vec<TopicIdPartition> = (0..REPLICAS).filter(|i| *i != CORRUPT).map(at).collect();
         assert_eq!(manager.partitions(), whole);
         for at in whole {
             let state = manager.partition_state(at).unwrap();

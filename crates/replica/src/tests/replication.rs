@@ -6,14 +6,14 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch};
 
 use super::cluster::{AT, Cluster, await_condition, batch, idempotent_batch, ids};
 use crate::{
-    Acks, AppendError, AppendOrigin, DataWaiter, DeleteRecordsError, FetchError, FetchRead, HeartbeatAnswer, Isolation,
-    OffsetReader, ReplicaConfig, ReplicaRole,
+    Acks, AppendError, AppendOrigin, DataWaiter, DeleteRecordsError, FetchError, FetchRead, HeartbeatOutcome,
+    Isolation, OffsetReader, ReplicaConfig, ReplicaRole,
 };
 
 const SHORT: Duration = Duration::from_millis(50);
 
 #[test]
-fn acks_all_is_answered_when_every_in_sync_replica_has_it_on_disk() {
+fn acks_all_gets_a_response_when_every_in_sync_replica_has_it_on_disk() {
     let cluster = Cluster::start(3, 2);
     let appended = cluster.produce(1, Acks::All, &["a", "b"]).unwrap();
     assert_eq!((appended.base_offset, appended.last_offset), (0, 1));
@@ -160,14 +160,14 @@ fn a_former_leader_truncates_uncommitted_records() {
 }
 
 #[test]
-fn too_few_in_sync_replicas_refuse_acks_all_before_the_append() {
+fn too_few_in_sync_replicas_reject_acks_all_before_the_append() {
     let cluster = Cluster::start(3, 2);
     // Fenced, because they would join the ISR again otherwise.
     cluster.controller.fence(&[2, 3]);
     let end = cluster.state(1).log_end_offset;
-    let refused = cluster.produce(1, Acks::All, &["a"]).unwrap_err();
-    assert_eq!(refused, AppendError::NotEnoughReplicas { in_sync: 1, required: 2 });
-    assert_eq!(refused.error_code(), ErrorCode::NotEnoughReplicas);
+    let rejected = cluster.produce(1, Acks::All, &["a"]).unwrap_err();
+    assert_eq!(rejected, AppendError::NotEnoughReplicas { in_sync: 1, required: 2 });
+    assert_eq!(rejected.error_code(), ErrorCode::NotEnoughReplicas);
     assert_eq!(cluster.state(1).log_end_offset, end, "nothing was written");
     // Records with acks=1 are accepted, but consumers do not see them before enough replicas have
     // them (KIP-966).
@@ -248,7 +248,7 @@ fn a_long_poll_is_woken_by_a_commit() {
 }
 
 #[test]
-fn a_repeated_batch_is_answered_with_its_first_offset() {
+fn a_repeated_batch_gets_its_first_offset() {
     let cluster = Cluster::start(2, 2);
     let manager = cluster.manager(1);
     let first = manager.append(AT, idempotent_batch(9, 0, "a"), Acks::All, AppendOrigin::Client).unwrap();
@@ -266,8 +266,8 @@ fn a_coordinator_of_another_epoch_appends_nothing() {
     let cluster = Cluster::start(1, 1);
     let (manager, epoch) = (cluster.manager(1), cluster.state(1).leader_epoch);
     for other in [LeaderEpoch(epoch.0 - 1), LeaderEpoch(epoch.0 + 1)] {
-        let refused = manager.append(AT, batch(&["a"]), Acks::All, AppendOrigin::Coordinator(other)).unwrap_err();
-        assert_eq!(refused, AppendError::NotLeaderOrFollower);
+        let rejected = manager.append(AT, batch(&["a"]), Acks::All, AppendOrigin::Coordinator(other)).unwrap_err();
+        assert_eq!(rejected, AppendError::NotLeaderOrFollower);
     }
     manager.append(AT, batch(&["b"]), Acks::All, AppendOrigin::Coordinator(epoch)).unwrap();
     assert_eq!(cluster.state(1).log_end_offset, 1);
@@ -282,8 +282,8 @@ fn bad_records_get_kafkas_code_and_write_nothing() {
     for (records, code) in
         [(torn.into(), ErrorCode::CorruptMessage), (bytes::Bytes::from_static(b"garbage"), ErrorCode::InvalidRecord)]
     {
-        let refused = cluster.manager(1).append(AT, records, Acks::All, AppendOrigin::Client).unwrap_err();
-        assert_eq!(refused.error_code(), code, "{refused}");
+        let rejected = cluster.manager(1).append(AT, records, Acks::All, AppendOrigin::Client).unwrap_err();
+        assert_eq!(rejected.error_code(), code, "{rejected}");
     }
     assert_eq!(cluster.state(1).log_end_offset, 0);
 }
@@ -326,7 +326,7 @@ fn a_leader_continues_without_controllers_while_all_possible_successors_follow()
     assert_eq!(listed, Err(FetchError::NotLeaderOrFollower));
     assert!(cluster.manager(1).has_lost_leadership(AT));
     await_condition("it leads again", || {
-        cluster.manager(1).controller_heard(std::time::Instant::now(), &HeartbeatAnswer::default());
+        cluster.manager(1).controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default());
         cluster.produce(1, Acks::Leader, &["a"]).is_ok()
     });
 }
@@ -336,8 +336,8 @@ fn without_unclean_elections_a_leader_does_not_need_followers_outside_the_isr() 
     let mut cluster = Cluster::configured(3, 2, short_sessions);
     cluster.kill(3);
     cluster.controller.fence(&[3]);
-    let answer = HeartbeatAnswer { unclean_leader_election: Some(false), ..HeartbeatAnswer::default() };
-    assert!(cluster.manager(1).controller_heard(std::time::Instant::now(), &answer));
+    let response = HeartbeatOutcome { unclean_leader_election: Some(false), ..HeartbeatOutcome::default() };
+    assert!(cluster.manager(1).controller_heard(std::time::Instant::now(), &response));
     await_end_of_contact(&cluster);
     assert_goes_on(&cluster);
 }
@@ -348,10 +348,10 @@ fn a_single_replica_leads_until_it_learns_that_it_was_replaced() {
     await_end_of_contact(&cluster);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     // The controller has fenced the broker, and the metadata here does not show it yet.
-    let fenced = HeartbeatAnswer { fenced: true, ..HeartbeatAnswer::default() };
+    let fenced = HeartbeatOutcome { fenced: true, ..HeartbeatOutcome::default() };
     assert!(!cluster.manager(1).controller_heard(std::time::Instant::now(), &fenced));
     assert_eq!(cluster.produce(1, Acks::Leader, &["b"]), Err(AppendError::NotLeaderOrFollower));
-    assert!(cluster.manager(1).controller_heard(std::time::Instant::now(), &HeartbeatAnswer::default()));
+    assert!(cluster.manager(1).controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default()));
     cluster.produce(1, Acks::Leader, &["b"]).unwrap();
     cluster.manager(1).deposed();
     assert_eq!(cluster.produce(1, Acks::Leader, &["c"]), Err(AppendError::NotLeaderOrFollower));
@@ -381,7 +381,7 @@ fn without_controllers_no_final_errors_are_sent() {
     // The next leader may have the records that are missing here.
     assert_eq!((append(), beyond()), (ErrorCode::NotLeaderOrFollower, ErrorCode::NotLeaderOrFollower));
     await_condition("it is sure again", || {
-        manager.controller_heard(std::time::Instant::now(), &HeartbeatAnswer::default());
+        manager.controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default());
         (append(), beyond()) == (ErrorCode::OutOfOrderSequenceNumber, ErrorCode::OffsetOutOfRange)
     });
 }
@@ -392,15 +392,15 @@ fn waiting_producers_get_an_error_when_the_controller_is_lost() {
     cluster.kill(2);
     let appended = std::cell::OnceCell::new();
     await_condition("an append within a session", || {
-        cluster.manager(1).controller_heard(std::time::Instant::now(), &HeartbeatAnswer::default());
+        cluster.manager(1).controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default());
         let tried = cluster.manager(1).append(AT, batch(&["a"]), Acks::All, AppendOrigin::Client);
         tried.is_ok_and(|tried| appended.set(tried).is_ok())
     });
     let appended = appended.into_inner().unwrap();
     // The follower is gone, so the record is not committed. A client with default settings would
     // wait 30 seconds.
-    let patience = Duration::from_secs(20);
-    assert_eq!(cluster.committed(1, appended, patience), Err(AppendError::NotLeaderOrFollower));
+    let max_wait = Duration::from_secs(20);
+    assert_eq!(cluster.committed(1, appended, max_wait), Err(AppendError::NotLeaderOrFollower));
 }
 
 #[test]

@@ -78,8 +78,8 @@ fn only_the_replicas_of_a_failed_directory_go_offline() {
         skip: 0,
         fault: Fault::ErrorFromHere(std::io::ErrorKind::PermissionDenied),
     });
-    let refused = append(&cluster, 1, LOST, "lost").unwrap_err();
-    assert_eq!(refused.error_code(), ErrorCode::KafkaStorageError);
+    let rejected = append(&cluster, 1, LOST, "lost").unwrap_err();
+    assert_eq!(rejected.error_code(), ErrorCode::KafkaStorageError);
     await_condition("its replicas are offline", || {
         [LOST, FOLLOWED].iter().all(|at| cluster.manager(1).partition_state(*at).unwrap().role == ReplicaRole::Idle)
     });

@@ -10,7 +10,7 @@ use raftsman_types::LeaderEpoch;
 use super::cluster::{AT, now_ms};
 use super::moving_directories::broker::Broker;
 use crate::partition::CompactionRun;
-use crate::{Acks, AppendOrigin, HeartbeatAnswer};
+use crate::{Acks, AppendOrigin, HeartbeatOutcome};
 
 const RECORDS: usize = 20;
 const DAY_MS: i64 = 86_400_000;
@@ -100,8 +100,8 @@ fn a_disconnected_broker_deletes_nothing_until_a_controller_confirms_its_metadat
         broker.clock.0.fetch_add(5 * DAY_MS as u64, Ordering::Relaxed);
         clean_up(&broker);
         let core = broker.replicas.manager().core();
-        let answer = HeartbeatAnswer { metadata_version: broker.image.version + 1, ..HeartbeatAnswer::default() };
-        core.controller_heard(core.now(), &answer);
+        let response = HeartbeatOutcome { metadata_version: broker.image.version + 1, ..HeartbeatOutcome::default() };
+        core.controller_heard(core.now(), &response);
         clean_up(&broker);
         broker.change(|_| {});
         assert_eq!(broker.values().len(), RECORDS, "{key}");

@@ -7,7 +7,7 @@ use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerId, WallTime};
 
 use super::cluster::{AT, batch, ids, now_ms};
-use super::deleted_topics::folders;
+use super::deleted_topics::directories;
 use super::moving_directories::broker::{Broker, open_with};
 use super::stale_metadata::set;
 use crate::{Acks, AppendOrigin, DeletionGuard};
@@ -66,13 +66,13 @@ fn a_retained_replica_is_renamed_even_if_its_partition_has_a_leader() {
             state.leader_epoch = state.leader_epoch.next();
         });
         broker.replicas.manager().set_retained_aside();
-        assert_eq!(folders(&broker), ["orders-0"]);
+        assert_eq!(directories(&broker), ["orders-0"]);
         guard.is_outdated.store(false, Ordering::Relaxed);
         if changes_first {
             broker.change_partition(|state| state.leader_epoch = state.leader_epoch.next());
         }
         broker.replicas.manager().set_retained_aside();
-        let left = folders(&broker);
+        let left = directories(&broker);
         assert!(matches!(&left[..], [name] if name.ends_with("-stray")), "{changes_first}: {left:?}");
     }
 }

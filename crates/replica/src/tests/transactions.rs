@@ -32,7 +32,7 @@ fn append(
     let batch = BatchBuilder::new(Compression::None).producer(PRODUCER, ProducerEpoch(epoch), sequence);
     let mut batch = batch.transactional(true);
     batch.append(0, None, Some(b"in a transaction"), &[]);
-    let transaction = TransactionalBatch { status, bumps_epoch: epochs == Epochs::Bumped, follows_refusal: false };
+    let transaction = TransactionalBatch { status, bumps_epoch: epochs == Epochs::Bumped, follows_rejection: false };
     let origin = AppendOrigin::Transaction(transaction);
     cluster.manager(1).append(AT, batch.build(0, LeaderEpoch::NONE), Acks::All, origin)
 }
@@ -66,7 +66,7 @@ fn last_stable_offset(cluster: &Cluster) -> i64 {
 }
 
 #[test]
-fn a_marker_between_the_coordinators_answer_and_the_append_makes_it_fail() {
+fn a_marker_between_the_coordinators_response_and_the_append_makes_it_fail() {
     let cluster = Cluster::start(1, 1);
     let asked = status(&cluster, 0);
     assert!(matches!(asked, TransactionStatus::Unknown(_)));
@@ -100,7 +100,7 @@ fn the_last_transactions_marker_does_not_disturb_a_producer_with_a_new_epoch() {
 }
 
 #[test]
-fn markers_of_replaced_coordinators_are_refused() {
+fn markers_of_replaced_coordinators_are_rejected() {
     let cluster = Cluster::start(1, 1);
     append(&cluster, (3, 0), status(&cluster, 3), Epochs::Same).expect("appended");
     end(&cluster, 3, 7, Epochs::Same).expect("ended");

@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_counts_once_it_has_answered_a_probe() {
+    fn a_follower_is_confirmed_once_it_has_responded_to_a_probe() {
         let mut leader = leader(&[1, 2], &[], Some(false));
         subscribe(&mut leader, key(2, 1), 5);
         assert_eq!(leader.confirmation(true, |_| None), FollowerConfirmation::Missing);

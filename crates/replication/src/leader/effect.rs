@@ -46,7 +46,7 @@ pub enum LeaderEffect {
         end_offset: Offset,
     },
     /// Tell the follower why it is refused. The subscription is over.
-    Refuse {
+    Reject {
         key: SubscriptionKey,
         error: ErrorCode,
         /// The leader's log start, for a follower that has to start there.
@@ -63,6 +63,6 @@ pub enum LeaderEffect {
     /// commit.
     TooFewInSync,
     /// Propose this to the controller. Report the answer, or that there will be none, with
-    /// [`IsrAnswered`](super::LeaderEvent::IsrAnswered).
+    /// [`IsrResponse`](super::LeaderEvent::IsrResponse).
     AlterPartition(IsrProposal),
 }

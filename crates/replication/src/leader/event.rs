@@ -71,11 +71,11 @@ pub struct SubscribeRequest {
 /// from the ISR stays eligible as leader, so nothing may be committed without it under the old
 /// minimum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum IsrAnswer {
+pub enum IsrResponse {
     /// The change is made, and the metadata will show it.
     Committed,
     /// The change has no effect and never will, for this reason.
-    Refused(ErrorCode),
+    Rejected(ErrorCode),
     /// The request reached no active controller.
     NotTaken,
     /// The change may have taken effect, or may still do so.
@@ -137,9 +137,9 @@ pub enum LeaderEvent {
     ViewChanged(LeadershipView),
     /// The controller answered the proposal that was based on this partition epoch, or no answer
     /// will come.
-    IsrAnswered {
+    IsrResponse {
         partition_epoch: PartitionEpoch,
-        answer: IsrAnswer,
+        response: IsrResponse,
     },
     Tick,
 }

@@ -12,7 +12,7 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, Offset};
 
 pub use confirmation::FollowerConfirmation;
 pub use effect::{IsrProposal, LeaderEffect};
-pub use event::{IsrAnswer, LeaderEvent, LeadershipView, ReplicaView, SubscribeRequest, SubscriptionKey};
+pub use event::{IsrResponse, LeaderEvent, LeadershipView, ReplicaView, SubscribeRequest, SubscriptionKey};
 pub use proposals::FollowerTrouble;
 
 use crate::epochs::{self, LeaderLog, LogComparison, LogEnd};
@@ -210,8 +210,8 @@ impl Leader {
             }
             LeaderEvent::FollowerDiskFull { key } => self.follower_disk_full(now, key, effects),
             LeaderEvent::ViewChanged(view) => self.view_changed(now, view, effects),
-            LeaderEvent::IsrAnswered { partition_epoch, answer } => {
-                self.isr_answered(now, partition_epoch, answer, effects);
+            LeaderEvent::IsrResponse { partition_epoch, response } => {
+                self.on_isr_response(now, partition_epoch, response, effects);
             }
             LeaderEvent::Tick => self.tick(now, effects),
         }
@@ -261,7 +261,7 @@ impl Leader {
         let log_start_offset = self.log.start;
         if let Err(error) = self.check_subscriber(&request) {
             self.is_superseded |= error == ErrorCode::UnknownLeaderEpoch;
-            return effects.push(LeaderEffect::Refuse { key, error, log_start_offset });
+            return effects.push(LeaderEffect::Reject { key, error, log_start_offset });
         }
         // The follower's earlier subscription is over, even if this one is refused.
         if let Some(old) = self.replica_mut(key.broker).and_then(|replica| replica.key.take()) {
@@ -277,7 +277,7 @@ impl Leader {
             }
             LogComparison::OutOfRange => {
                 let error = ErrorCode::OffsetOutOfRange;
-                return effects.push(LeaderEffect::Refuse { key, error, log_start_offset });
+                return effects.push(LeaderEffect::Reject { key, error, log_start_offset });
             }
         }
         let (durability, log_end) = (self.durability, self.log.end);
@@ -326,7 +326,7 @@ impl Leader {
             // trusted.
             replica.key = None;
             let error = ErrorCode::InvalidRequest;
-            return effects.push(LeaderEffect::Refuse { key, error, log_start_offset });
+            return effects.push(LeaderEffect::Reject { key, error, log_start_offset });
         }
         replica.acked(written, flushed, log_start);
         replica.observe(durability, log_end, now);

@@ -48,7 +48,7 @@ const NEAR: Duration = Duration::from_millis(250);
 const NEAR_ACKS: u32 = 3;
 /// A follower that takes longer is never close enough: all acks would take this long once it is in
 /// sync.
-const NEAR_MAX: Duration = Duration::from_secs(5);
+const MAX_NEAR: Duration = Duration::from_secs(5);
 /// The high watermark waits for a joining follower twice as long as it took to reach its last mark,
 /// plus this margin. It should need no longer for the records that arrived meanwhile.
 const JOIN_MARGIN: Duration = Duration::from_millis(250);
@@ -187,7 +187,7 @@ impl ReplicaProgress {
         // If the time no longer gets shorter, the network and the disk need that long, and the
         // follower will not get closer.
         let gets_no_nearer = || self.last_span.is_some_and(|last| took * 5 >= last * 4);
-        took <= NEAR || (took <= NEAR_MAX && (acks <= NEAR_ACKS || gets_no_nearer()))
+        took <= NEAR || (took <= MAX_NEAR && (acks <= NEAR_ACKS || gets_no_nearer()))
     }
 
     /// Whether the follower will be in sync in a moment if the high watermark waits for it.

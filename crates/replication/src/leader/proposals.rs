@@ -3,7 +3,7 @@
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, MonotonicTime, PartitionEpoch};
 
 use super::progress::ReplicaProgress;
-use super::{IsrAnswer, IsrProposal, Leader, LeaderEffect};
+use super::{IsrProposal, IsrResponse, Leader, LeaderEffect};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FollowerTrouble {
@@ -118,11 +118,11 @@ impl Leader {
         lags.then_some(FollowerTrouble::Lags)
     }
 
-    pub(super) fn isr_answered(
+    pub(super) fn on_isr_response(
         &mut self,
         now: MonotonicTime,
         asked_on: PartitionEpoch,
-        answer: IsrAnswer,
+        response: IsrResponse,
         effects: &mut Vec<LeaderEffect>,
     ) {
         if asked_on != self.isr.partition_epoch() {
@@ -130,24 +130,24 @@ impl Leader {
             return;
         }
         let (retry, lifetime) = (now + self.settings.isr_retry, now + self.settings.isr_request_lifetime);
-        match (answer, self.isr.pending_mut()) {
+        match (response, self.isr.pending_mut()) {
             (_, None) => {}
             // Both the leaving and the joining replicas count until the metadata shows the change.
             // Proposing it again is harmless, and helps if the metadata never does.
-            (IsrAnswer::Committed, Some(pending)) => pending.resend_at = Some(lifetime),
-            (IsrAnswer::NotTaken, Some(pending)) => pending.resend_at = Some(retry),
-            (IsrAnswer::Unknown, Some(pending)) => {
+            (IsrResponse::Committed, Some(pending)) => pending.resend_at = Some(lifetime),
+            (IsrResponse::NotTaken, Some(pending)) => pending.resend_at = Some(retry),
+            (IsrResponse::Unknown, Some(pending)) => {
                 pending.resend_at = Some(retry);
                 pending.unknown_at = Some(now);
             }
-            (IsrAnswer::Refused(error), Some(_)) => self.refused(now, error),
+            (IsrResponse::Rejected(error), Some(_)) => self.rejected(now, error),
         }
         self.advance_high_watermark(now, effects);
         self.propose(now, effects);
     }
 
     /// Handles the controller's refusal of the pending proposal.
-    fn refused(&mut self, now: MonotonicTime, error: ErrorCode) {
+    fn rejected(&mut self, now: MonotonicTime, error: ErrorCode) {
         let lifetime = self.settings.isr_request_lifetime;
         let Some(pending) = self.isr.pending_mut() else { return };
         match error {

@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn the_client_id_and_a_login_by_token_reach_the_controller() {
+    fn the_client_id_and_an_authentication_by_token_reach_the_controller() {
         let caller = Caller { client_id: Some("app".into()), is_by_token: true, ..Caller::of(Principal::anonymous()) };
         assert_eq!(caller_from_pb(&caller_to_pb(&caller)), Ok(caller));
     }

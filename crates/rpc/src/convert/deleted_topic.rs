@@ -39,12 +39,12 @@ pub(super) fn undeleted_from_pb(record: &pb::MarkUndeleted) -> Result<MetadataRe
     Ok(MetadataRecord::MarkUndeleted { topic_id, partitions: record.partitions })
 }
 
-pub(super) fn folder_to_pb(topic_id: TopicId, deleted_at: Option<WallTime>) -> Kind {
+pub(super) fn prefix_to_pb(topic_id: TopicId, deleted_at: Option<WallTime>) -> Kind {
     let deleted_ms = deleted_at.map(|at| at.0);
     Kind::SetAbandonedFolder(pb::SetAbandonedFolder { topic_id: id_bytes(topic_id.0), deleted_ms })
 }
 
-pub(super) fn folder_from_pb(record: &pb::SetAbandonedFolder) -> Result<MetadataRecord, ConvertError> {
+pub(super) fn prefix_from_pb(record: &pb::SetAbandonedFolder) -> Result<MetadataRecord, ConvertError> {
     let topic_id = topic_id("set_abandoned_folder.topic_id", &record.topic_id)?;
     Ok(MetadataRecord::SetAbandonedFolder { topic_id, deleted_at: record.deleted_ms.map(WallTime) })
 }

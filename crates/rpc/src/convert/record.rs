@@ -6,7 +6,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 use super::acl::{acl_from_pb, acl_to_pb};
 use super::configs::{config_from_pb, config_to_pb};
 use super::deleted_topic::{
-    folder_from_pb, folder_to_pb, holder_from_pb, holder_to_pb, keep_from_pb, keep_to_pb, undeleted_from_pb,
+    holder_from_pb, holder_to_pb, keep_from_pb, keep_to_pb, prefix_from_pb, prefix_to_pb, undeleted_from_pb,
     undeleted_to_pb,
 };
 use super::demotion::{set_demotion_from_pb, set_demotion_to_pb};
@@ -118,7 +118,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::DropHolder { at, broker } => holder_to_pb(*at, *broker),
         MetadataRecord::ForgetTopic { topic_id: id } => Kind::ForgetTopic(pb::ForgetTopic { topic_id: id_bytes(id.0) }),
         MetadataRecord::MarkUndeleted { topic_id, partitions } => undeleted_to_pb(*topic_id, *partitions),
-        MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => folder_to_pb(*topic_id, *deleted_at),
+        MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => prefix_to_pb(*topic_id, *deleted_at),
         MetadataRecord::SetDeletedMirror { link_id, topic, mirror } => {
             deleted_mirror_to_pb(*link_id, topic, mirror.as_deref())
         }
@@ -201,7 +201,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         Kind::DropHolder(r) => holder_from_pb(r)?,
         Kind::ForgetTopic(r) => MetadataRecord::ForgetTopic { topic_id: topic_id("topic_id", &r.topic_id)? },
         Kind::MarkUndeleted(r) => undeleted_from_pb(r)?,
-        Kind::SetAbandonedFolder(r) => folder_from_pb(r)?,
+        Kind::SetAbandonedFolder(r) => prefix_from_pb(r)?,
         Kind::SetDeletedMirror(r) => deleted_mirror_from_pb(r)?,
         Kind::SetLink(r) => link_from_pb(r)?,
         Kind::SetMirror(r) => mirror_from_pb(r)?,

@@ -215,7 +215,7 @@ fn records_of_a_newer_release_are_named() {
 }
 
 #[test]
-fn what_cannot_be_is_refused_by_field() {
+fn what_cannot_be_is_rejected_by_field() {
     let kind = |kind| MetadataRecord::try_from(pb::Record { record_version: RECORD_VERSION, record: Some(kind) });
     use pb::record::Record as Kind;
     let mut port = pb::BrokerRegistration::from(&registration());

@@ -37,7 +37,7 @@ pub struct RegisterBrokerRequest {
     /// Damage was found below a recovery point in these replicas, or they are gone: they leave ISR and
     /// ELR.
     #[prost(message, repeated, tag = "11")]
-    pub damaged: ::prost::alloc::vec::Vec<super::super::metadata::v1::TopicIdPartition>,
+    pub corrupt: ::prost::alloc::vec::Vec<super::super::metadata::v1::TopicIdPartition>,
     /// This broker's log.durability: 0 written, 1 flushed.
     #[prost(enumeration = "super::super::metadata::v1::Durability", tag = "12")]
     pub durability: i32,
@@ -645,7 +645,7 @@ pub struct QuorumMember {
     pub directory_id: ::prost::bytes::Bytes,
     /// Since it last answered the active controller. Absent if it has not, and from earlier versions.
     #[prost(uint64, optional, tag = "6")]
-    pub ms_since_answer: ::core::option::Option<u64>,
+    pub ms_since_response: ::core::option::Option<u64>,
     /// Since it last had the whole log. Absent if it has not, and from earlier versions.
     #[prost(uint64, optional, tag = "7")]
     pub ms_since_caught_up: ::core::option::Option<u64>,

@@ -75,7 +75,7 @@ pub struct FollowerFrame {
     /// Subscriptions that end because the follower's disk is full, so that the leader does not wait
     /// for it. The follower subscribes again when it has room.
     #[prost(uint32, repeated, tag = "6")]
-    pub without_room: ::prost::alloc::vec::Vec<u32>,
+    pub without_space: ::prost::alloc::vec::Vec<u32>,
     #[prost(message, repeated, tag = "7")]
     pub allowances: ::prost::alloc::vec::Vec<Allowance>,
     /// The leader's last probe. It confirms all subscriptions of the stream that the follower has not
@@ -210,7 +210,7 @@ pub mod subscription_state {
         /// Kafka's error code; the subscription is over: 6, 74, 75, 77, 100, 1 (below the log start:
         /// start at log_start_offset).
         #[prost(message, tag = "3")]
-        Refused(super::Refused),
+        Rejected(super::Rejected),
         /// Nothing to send; the watermarks moved.
         #[prost(message, tag = "4")]
         Watermarks(super::Watermarks),
@@ -224,7 +224,7 @@ pub struct Diverging {
     pub end_offset: i64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct Refused {
+pub struct Rejected {
     #[prost(int32, tag = "1")]
     pub error_code: i32,
     #[prost(int64, tag = "2")]

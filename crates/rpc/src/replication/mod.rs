@@ -32,7 +32,7 @@ const REPLICATE: &str = "/raftsman.replica.v1.Replication/Replicate";
 /// Before each gRPC message: the compression flag and the length.
 const PREFIX_BYTES: usize = 5;
 /// The largest frame that a follower may send. It has positions and acks, but no records.
-const FOLLOWER_FRAME_BYTES_MAX: usize = 4 << 20;
+const MAX_FOLLOWER_FRAME_BYTES: usize = 4 << 20;
 
 /// Serves `Replicate` without copying large batches, and passes other methods to the generated server.
 #[derive(Clone)]
@@ -57,7 +57,7 @@ impl<T: Replication + Clone> Service<Request<Body>> for Server<T> {
             return ReplicationServer::new(service).call(request);
         }
         let decoder = ProstDecoder::new(BufferSettings::default());
-        let request = request.map(|body| Streaming::new_request(decoder, body, None, Some(FOLLOWER_FRAME_BYTES_MAX)));
+        let request = request.map(|body| Streaming::new_request(decoder, body, None, Some(MAX_FOLLOWER_FRAME_BYTES)));
         Box::pin(async move {
             let frames = match service.replicate(tonic::Request::from_http(request)).await {
                 Ok(response) => response.into_inner(),

@@ -36,11 +36,11 @@ impl TokenRequest {
 
     /// The error code in a provider's refusal, such as `invalid_client`. The rest of it is left out,
     /// because some providers quote the request.
-    pub fn error_in(answer: &[u8]) -> Option<String> {
-        let answer: Value = serde_json::from_slice(answer).ok()?;
+    pub fn error_in(response: &[u8]) -> Option<String> {
+        let response: Value = serde_json::from_slice(response).ok()?;
         let is_code =
             |code: &&str| code.len() <= 64 && code.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
-        answer["error"].as_str().filter(is_code).map(str::to_owned)
+        response["error"].as_str().filter(is_code).map(str::to_owned)
     }
 }
 
@@ -54,10 +54,10 @@ pub struct AccessToken {
 
 impl AccessToken {
     /// Reads the answer to a [`TokenRequest`].
-    pub fn in_answer(answer: &[u8], subject_claim: &str, now: WallTime) -> Result<AccessToken, &'static str> {
-        let answer: Value = serde_json::from_slice(answer).map_err(|_| "its response is not JSON")?;
-        let text = answer["access_token"].as_str().ok_or("its response has no access_token")?;
-        AccessToken::new(text, answer["expires_in"].as_i64(), subject_claim, now)
+    pub fn in_response(response: &[u8], subject_claim: &str, now: WallTime) -> Result<AccessToken, &'static str> {
+        let response: Value = serde_json::from_slice(response).map_err(|_| "its response is not JSON")?;
+        let text = response["access_token"].as_str().ok_or("its response has no access_token")?;
+        AccessToken::new(text, response["expires_in"].as_i64(), subject_claim, now)
     }
 
     /// Reads a file that holds only the token.

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::jwt::BASE64;
 
 /// The most keys that are tried on one token. Only a token without a key id fits several.
-const TRIED_KEYS_MAX: usize = 8;
+const MAX_TRIED_KEYS: usize = 8;
 
 /// The public keys with which a provider signs tokens (JWKS, RFC 7517).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -97,7 +97,7 @@ impl KeySet {
         let named = self.keys.iter().filter(|key| key.id.is_none() || key_id.is_none() || key.id.as_deref() == key_id);
         let meant = named.filter(|key| key.algorithm.as_deref().is_none_or(|only| only == algorithm_name));
         let results = meant.filter_map(|key| key.public.verify(&algorithm, signed, signature));
-        let mut results = results.take(TRIED_KEYS_MAX).peekable();
+        let mut results = results.take(MAX_TRIED_KEYS).peekable();
         results.peek().ok_or(Unverified::NoKey)?;
         if results.any(|is_right| is_right) { Ok(()) } else { Err(Unverified::Signature) }
     }

@@ -4,7 +4,7 @@ use raftsman_types::WallTime;
 
 use super::jwt::Jwt;
 use super::key_set::{KeySet, Unverified};
-use crate::outcome::{Identity, Refusal};
+use crate::outcome::{Identity, Rejection};
 
 const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
 const INSUFFICIENT_SCOPE: &str = r#"{"status":"insufficient_scope"}"#;
@@ -32,12 +32,15 @@ pub enum Trust {
 }
 
 pub(crate) struct BadToken {
-    pub refusal: Refusal,
+    pub rejection: Rejection,
     pub is_key_unknown: bool,
 }
 
 fn invalid(reason: impl Into<String>) -> BadToken {
-    BadToken { refusal: Refusal { message: Some(INVALID_TOKEN), ..Refusal::because(reason) }, is_key_unknown: false }
+    BadToken {
+        rejection: Rejection { message: Some(INVALID_TOKEN), ..Rejection::because(reason) },
+        is_key_unknown: false,
+    }
 }
 
 impl TokenRules {
@@ -57,7 +60,7 @@ impl TokenRules {
         let name =
             jwt.text(claim).ok_or_else(|| invalid(format!("the token has no user name in its claim {claim}")))?;
         let expires = self.check_purpose(&jwt).and_then(|()| self.check_times(&jwt, now));
-        let expires = expires.map_err(|bad| BadToken { refusal: bad.refusal.of(name), ..bad })?;
+        let expires = expires.map_err(|bad| BadToken { rejection: bad.rejection.of(name), ..bad })?;
         Ok(Identity { expires: Some(expires), ..Identity::user(name) })
     }
 
@@ -80,8 +83,8 @@ impl TokenRules {
                 let has = |scope: &str| jwt.texts(scope_claim).flat_map(str::split_whitespace).any(|has| has == scope);
                 let Some(missing) = required_scopes.iter().find(|scope| !has(scope)) else { return Ok(()) };
                 let reason = format!("the token lacks the scope {missing}");
-                let refusal = Refusal { message: Some(INSUFFICIENT_SCOPE), ..Refusal::because(reason) };
-                Err(BadToken { refusal, is_key_unknown: false })
+                let rejection = Rejection { message: Some(INSUFFICIENT_SCOPE), ..Rejection::because(reason) };
+                Err(BadToken { rejection, is_key_unknown: false })
             }
         }
     }

@@ -15,7 +15,7 @@ pub const SCRAM_ITERATIONS: RangeInclusive<u32> = 4096..=16384;
 /// Most salts that Kafka's tools make have this many letters and digits.
 const SALT_LENGTH: usize = 25;
 /// Beyond this many salted passwords, all are forgotten.
-const REMEMBERED_MAX: usize = 16_384;
+const MAX_REMEMBERED: usize = 16_384;
 
 fn algorithm(mechanism: ScramMechanism) -> hmac::Algorithm {
     match mechanism {
@@ -106,7 +106,7 @@ impl SaltedPasswords {
         }
         let salted = salt_password(mechanism, password.as_bytes(), salt, iterations);
         let mut remembered = remembered();
-        if remembered.len() >= REMEMBERED_MAX {
+        if remembered.len() >= MAX_REMEMBERED {
             remembered.clear();
         }
         remembered.insert(key, salted.clone());

@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 /// Limit for a message. A server keeps the first one until the login ends.
-const MESSAGE_BYTES_MAX: usize = 4 << 10;
+const MAX_MESSAGE_BYTES: usize = 4 << 10;
 
 pub(super) struct ClientFirst<'a> {
     /// Empty if there is none.
@@ -30,7 +30,7 @@ pub(super) struct ClientFinal<'a> {
 }
 
 fn text(message: &[u8]) -> Option<&str> {
-    std::str::from_utf8(message).ok().filter(|text| text.len() <= MESSAGE_BYTES_MAX && !text.contains('\0'))
+    std::str::from_utf8(message).ok().filter(|text| text.len() <= MAX_MESSAGE_BYTES && !text.contains('\0'))
 }
 
 fn value<'a>(attributes: &mut impl Iterator<Item = &'a str>, start: &str) -> Option<&'a str> {

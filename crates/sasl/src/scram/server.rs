@@ -6,7 +6,7 @@ use subtle::ConstantTimeEq;
 use super::keys::{SCRAM_ITERATIONS, SaltedPasswords, hash, made_up_salt, salt_password, scram_credential, sign, xor};
 use super::messages::{ClientFinal, ClientFirst};
 use crate::credentials::Credentials;
-use crate::outcome::{Identity, Refusal};
+use crate::outcome::{Identity, Rejection};
 
 /// Checks SCRAM logins against the metadata and the node's own login.
 ///
@@ -45,17 +45,17 @@ impl ScramUsers {
         message: &[u8],
         credentials: Option<&dyn Credentials>,
         own_nonce: &str,
-    ) -> Result<(Challenge, Vec<u8>), Refusal> {
+    ) -> Result<(Challenge, Vec<u8>), Rejection> {
         let ClientFirst { authorization_id, name, nonce, is_token, bare } =
-            ClientFirst::read(message).ok_or_else(|| Refusal::because("the first SCRAM message is malformed"))?;
+            ClientFirst::read(message).ok_or_else(|| Rejection::because("the first SCRAM message is malformed"))?;
         if !authorization_id.is_empty() && authorization_id != name {
-            return Err(Refusal::saying(Refusal::OTHER_AUTHORIZATION_ID).of(&name));
+            return Err(Rejection::saying(Rejection::OTHER_AUTHORIZATION_ID).of(&name));
         }
         let (salt, iterations) = self.salt_of(mechanism, &name, is_token, credentials);
         let nonce = format!("{nonce}{own_nonce}");
-        let answer = format!("r={nonce},s={},i={iterations}", STANDARD.encode(&salt));
-        let first_messages = format!("{bare},{answer}");
-        Ok((Challenge { mechanism, name, is_token, salt, iterations, nonce, first_messages }, answer.into_bytes()))
+        let response = format!("r={nonce},s={},i={iterations}", STANDARD.encode(&salt));
+        let first_messages = format!("{bare},{response}");
+        Ok((Challenge { mechanism, name, is_token, salt, iterations, nonce, first_messages }, response.into_bytes()))
     }
 
     fn salt_of(
@@ -83,13 +83,13 @@ impl ScramUsers {
         message: &[u8],
         credentials: Option<&dyn Credentials>,
         now: WallTime,
-    ) -> Result<(Identity, Vec<u8>), Refusal> {
+    ) -> Result<(Identity, Vec<u8>), Rejection> {
         let Challenge { mechanism, ref name, ref salt, iterations, .. } = *challenge;
-        let refused = |reason: &str| Refusal::because(reason).of(name);
-        let last = ClientFinal::read(message).ok_or_else(|| refused("the last SCRAM message is malformed"))?;
+        let rejected = |reason: &str| Rejection::because(reason).of(name);
+        let last = ClientFinal::read(message).ok_or_else(|| rejected("the last SCRAM message is malformed"))?;
         // librdkafka before 2.6.1 puts its own nonce before the whole one.
         if !last.nonce.ends_with(&challenge.nonce) {
-            return Err(refused("the last SCRAM message has the nonce of another exchange"));
+            return Err(rejected("the last SCRAM message has the nonce of another exchange"));
         }
         let of_password = |password: &str| {
             scram_credential(mechanism, &self.salted.get(mechanism, password, salt, iterations), salt, iterations)
@@ -113,19 +113,19 @@ impl ScramUsers {
         let Some(identity) = identity else {
             // Takes as long as for a name that exists.
             std::hint::black_box(is_proved(salt));
-            return Err(refused(match (challenge.is_token, credentials) {
+            return Err(rejected(match (challenge.is_token, credentials) {
                 (_, None) => "only this node's own credentials are accepted until SCRAM users are loaded",
                 (true, _) => "no such delegation token",
                 (false, _) => "the user has no SCRAM credential for this mechanism",
             }));
         };
         let proved = accepted.iter().find(|credential| is_proved(&credential.stored_key));
-        let proved = proved.ok_or_else(|| refused("wrong password"))?;
+        let proved = proved.ok_or_else(|| rejected("wrong password"))?;
         if identity.expires.is_some_and(|expires| expires <= now) {
-            return Err(refused("the delegation token has expired"));
+            return Err(rejected("the delegation token has expired"));
         }
-        let answer = format!("v={}", STANDARD.encode(sign(mechanism, &proved.server_key, &signed)));
-        Ok((identity, answer.into_bytes()))
+        let response = format!("v={}", STANDARD.encode(sign(mechanism, &proved.server_key, &signed)));
+        Ok((identity, response.into_bytes()))
     }
 
     fn own_password(&self, name: &str) -> Option<&str> {

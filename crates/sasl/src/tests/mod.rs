@@ -8,7 +8,8 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 use crate::{
-    AuthContext, ClientLogin, Identity, KeySet, Mechanism, Refusal, ScramUsers, ServerLogin, ServerStep, Verifier,
+    AuthContext, ClientAuthenticator, Identity, KeySet, Mechanism, Rejection, ScramUsers, ServerAuthenticator,
+    ServerStep, Verifier,
 };
 
 const NOW: WallTime = WallTime(1_800_000_000_000);
@@ -24,38 +25,38 @@ fn verifier() -> Verifier {
 
 fn converse(
     mechanism: Mechanism,
-    (mut client, mut message): (ClientLogin, Vec<u8>),
+    (mut client, mut message): (ClientAuthenticator, Vec<u8>),
     verifier: &Verifier,
     context: AuthContext<'_>,
-) -> Result<Identity, Refusal> {
-    let mut server = ServerLogin::new(mechanism);
+) -> Result<Identity, Rejection> {
+    let mut server = ServerAuthenticator::new(mechanism);
     loop {
         match server.step(&message, verifier, context, &mut random(1)) {
-            ServerStep::Challenge(answer, next) => {
-                (client, message) = client.step(&answer).unwrap().unwrap();
+            ServerStep::Challenge(response, next) => {
+                (client, message) = client.step(&response).unwrap().unwrap();
                 server = next;
             }
-            ServerStep::Accepted(answer, identity) => {
-                assert!(client.step(&answer).unwrap().is_none());
+            ServerStep::Accepted(response, identity) => {
+                assert!(client.step(&response).unwrap().is_none());
                 return Ok(identity);
             }
-            ServerStep::Refused(refusal) | ServerStep::BadToken { refusal, .. } => return Err(refusal),
+            ServerStep::Rejected(rejection) | ServerStep::BadToken { rejection, .. } => return Err(rejection),
         }
     }
 }
 
 #[test]
 fn plain_takes_only_the_right_password_and_does_not_tell_who_exists() {
-    let log_in = |message: &str| {
+    let authenticate = |message: &str| {
         let context = AuthContext { credentials: None, keys: &KeySet::default(), now: NOW };
-        converse(Mechanism::Plain, (ClientLogin::plain("", "").0, message.into()), &verifier(), context)
+        converse(Mechanism::Plain, (ClientAuthenticator::plain("", "").0, message.into()), &verifier(), context)
     };
-    assert_eq!(ClientLogin::plain("ann", "secret").1, b"\0ann\0secret");
-    assert_eq!(log_in("\0ann\0secret"), Ok(Identity::user("ann")));
-    assert_eq!(log_in("ann\0ann\0secret"), Ok(Identity::user("ann")));
-    assert_eq!(log_in("\0ann\0wrong").unwrap_err().message, log_in("\0bob\0secret").unwrap_err().message);
+    assert_eq!(ClientAuthenticator::plain("ann", "secret").1, b"\0ann\0secret");
+    assert_eq!(authenticate("\0ann\0secret"), Ok(Identity::user("ann")));
+    assert_eq!(authenticate("ann\0ann\0secret"), Ok(Identity::user("ann")));
+    assert_eq!(authenticate("\0ann\0wrong").unwrap_err().message, authenticate("\0bob\0secret").unwrap_err().message);
     for message in ["\0ann\0", "\0bob\0", "bob\0ann\0secret", "ann secret", "\0\0secret", "\0ann\0secret\0"] {
-        assert!(!format!("{:?}", log_in(message).unwrap_err()).contains("secret"), "{message:?}");
+        assert!(!format!("{:?}", authenticate(message).unwrap_err()).contains("secret"), "{message:?}");
     }
     assert!(!verifier().has_password(Mechanism::Plain, "bob", "", None));
 }

@@ -24,11 +24,11 @@ fn signed() -> TokenRules {
     rules(Trust::Signed { issuer: Some("issuer".to_owned()), audiences: vec!["other".to_owned(), "kafka".to_owned()] })
 }
 
-fn log_in(rules: TokenRules, keys: &KeySet, token: &str) -> Result<Identity, Refusal> {
+fn authenticate(rules: TokenRules, keys: &KeySet, token: &str) -> Result<Identity, Rejection> {
     let verifier = Verifier { tokens: Some(rules), ..verifier() };
     let extensions = Extensions::new([("traceId", "1")].into_iter()).unwrap();
     let context = AuthContext { credentials: None, keys, now: NOW };
-    converse(Mechanism::OauthBearer, ClientLogin::bearer(token, &extensions), &verifier, context)
+    converse(Mechanism::OauthBearer, ClientAuthenticator::bearer(token, &extensions), &verifier, context)
 }
 
 fn key_pair() -> Ed25519KeyPair {
@@ -66,9 +66,9 @@ fn every_algorithm_is_verified() {
     assert_eq!(TOKENS.lines().count(), 9);
     let forged_claims = unsigned(json!({}), json!({"sub": "admin"}));
     for token in TOKENS.lines() {
-        assert_eq!(&*log_in(signed(), &keys, token).unwrap().name, "ann");
+        assert_eq!(&*authenticate(signed(), &keys, token).unwrap().name, "ann");
         let forged = token.replace(token.split('.').nth(1).unwrap(), forged_claims.split('.').nth(1).unwrap());
-        assert!(log_in(signed(), &keys, &forged).unwrap_err().reason.contains("signature"));
+        assert!(authenticate(signed(), &keys, &forged).unwrap_err().reason.contains("signature"));
     }
 }
 
@@ -87,14 +87,14 @@ fn tokens_without_a_signature_of_the_provider_fail() {
         token(json!({"alg": "ES256"}), json!({})),
         token(json!({"crit": ["b64"]}), json!({})),
     ] {
-        let refusal = log_in(signed(), &keys(json!({})).unwrap(), &forged).unwrap_err();
-        assert_eq!((refusal.message, refusal.name), (Some(r#"{"status":"invalid_token"}"#), None), "{forged}");
+        let rejection = authenticate(signed(), &keys(json!({})).unwrap(), &forged).unwrap_err();
+        assert_eq!((rejection.message, rejection.name), (Some(r#"{"status":"invalid_token"}"#), None), "{forged}");
     }
 }
 
 #[test]
 fn claims_are_checked() {
-    let check = |claims: Value| log_in(signed(), &keys(json!({})).unwrap(), &token(json!({}), claims));
+    let check = |claims: Value| authenticate(signed(), &keys(json!({})).unwrap(), &token(json!({}), claims));
     assert_eq!(check(json!({})).unwrap().expires, Some(WallTime(NOW.0 + 60_000)));
     let within_skew = json!({"exp": SECONDS - 29, "nbf": SECONDS + 30});
     assert_eq!(check(within_skew).unwrap().expires, Some(WallTime(NOW.0 + 1000)));
@@ -115,7 +115,7 @@ fn claims_are_checked() {
         assert!(check(claims).unwrap_err().reason.contains(why), "{why}");
     }
     let waived = rules(Trust::Signed { issuer: None, audiences: Vec::new() });
-    log_in(waived, &keys(json!({})).unwrap(), &token(json!({}), json!({"iss": null, "aud": "x"}))).unwrap();
+    authenticate(waived, &keys(json!({})).unwrap(), &token(json!({}), json!({"iss": null, "aud": "x"}))).unwrap();
 }
 
 #[test]
@@ -139,9 +139,9 @@ fn unsecured_tokens_pass_only_where_they_are_asked_for() {
     let needing =
         |scope: &str| rules(Trust::Unsecured { scope_claim: "scope".into(), required_scopes: vec![scope.into()] });
     let none = KeySet::default();
-    assert_eq!(log_in(needing("write"), &none, &token.text).unwrap().expires, Some(token.expires));
-    assert!(log_in(needing("alter"), &none, &token.text).unwrap_err().reason.contains("alter"));
-    assert!(log_in(signed(), &none, &token.text).is_err());
+    assert_eq!(authenticate(needing("write"), &none, &token.text).unwrap().expires, Some(token.expires));
+    assert!(authenticate(needing("alter"), &none, &token.text).unwrap_err().reason.contains("alter"));
+    assert!(authenticate(signed(), &none, &token.text).is_err());
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn a_token_is_asked_for_and_read() {
     let request = TokenRequest::new("a", "b c", Some("x y/z"), true);
     assert_eq!(request.authorization, "Basic YTpiK2M=");
     assert_eq!(request.form, "grant_type=client_credentials&scope=x+y%2Fz");
-    let read = |answer: Value| AccessToken::in_answer(answer.to_string().as_bytes(), "sub", NOW);
+    let read = |response: Value| AccessToken::in_response(response.to_string().as_bytes(), "sub", NOW);
     let jwt = read(json!({"access_token": token(json!({}), json!({})), "expires_in": 5})).unwrap();
     assert_eq!((jwt.subject.as_deref(), jwt.expires), (Some("ann"), WallTime(NOW.0 + 60_000)));
     assert_eq!(read(json!({"access_token": "opaque", "expires_in": 5})).unwrap().expires, WallTime(NOW.0 + 5000));
@@ -172,7 +172,7 @@ fn keys_are_read_as_by_kafka() {
     let ordinary = base64::engine::general_purpose::STANDARD.encode(key_pair().public_key());
     assert!(ordinary.contains(['+', '/']));
     let found = keys(json!({"x": ordinary + "\r\n", "key_ops": ["verify"]})).unwrap();
-    assert!(log_in(signed(), &found, &token(json!({}), json!({}))).is_ok() && !found.has_unsupported_curve());
+    assert!(authenticate(signed(), &found, &token(json!({}), json!({}))).is_ok() && !found.has_unsupported_curve());
     assert!(keys(json!({"key_ops": ["encrypt"]})).is_err());
     assert!(KeySet::read(KEYS.replace("P-384", "P-521").as_bytes()).unwrap().has_unsupported_curve());
 }

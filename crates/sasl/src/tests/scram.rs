@@ -40,10 +40,10 @@ impl Credentials for Metadata {
 
 const METADATA: Option<&dyn Credentials> = Some(&Metadata);
 
-fn log_in(account: ScramAccount, credentials: Option<&dyn Credentials>) -> Result<Identity, Refusal> {
+fn authenticate(account: ScramAccount, credentials: Option<&dyn Credentials>) -> Result<Identity, Rejection> {
     let mechanism = Mechanism::Scram(account.mechanism);
     let context = AuthContext { credentials, keys: &KeySet::default(), now: NOW };
-    converse(mechanism, ClientLogin::scram(Arc::new(account), &mut random(2)), &verifier(), context)
+    converse(mechanism, ClientAuthenticator::scram(Arc::new(account), &mut random(2)), &verifier(), context)
 }
 
 fn first_sent() -> (FirstSent, Vec<u8>) {
@@ -54,9 +54,9 @@ fn first_sent() -> (FirstSent, Vec<u8>) {
 fn both_sides_follow_the_example_of_the_rfc() {
     let (users, (client, first)) = (verifier().scram, first_sent());
     assert_eq!(first, format!("n,,n=user,r={CLIENT_NONCE}").as_bytes());
-    let (challenge, answer) = users.challenge(Sha256, &first, METADATA, SERVER_NONCE).unwrap();
-    assert_eq!(answer, format!("r={CLIENT_NONCE}{SERVER_NONCE},s={SALT},i=4096").as_bytes());
-    let (last, expected) = client.prove(&answer).unwrap();
+    let (challenge, response) = users.challenge(Sha256, &first, METADATA, SERVER_NONCE).unwrap();
+    assert_eq!(response, format!("r={CLIENT_NONCE}{SERVER_NONCE},s={SALT},i=4096").as_bytes());
+    let (last, expected) = client.prove(&response).unwrap();
     assert_eq!(last, format!("c=biws,r={CLIENT_NONCE}{SERVER_NONCE},p={PROOF}").as_bytes());
     assert_eq!(users.verify(&challenge, &last, METADATA, NOW), Ok((Identity::user("user"), SIGNATURE.to_vec())));
     assert_eq!(check_server_signature(&expected, SIGNATURE), Ok(()));
@@ -69,9 +69,9 @@ fn only_the_right_password_passes() {
         for (name, password, is_right) in
             [("user", "pencil", true), ("a=b,c=2C", "pencil", true), ("user", "pen", false), ("bob", "pencil", false)]
         {
-            let result = log_in(ScramAccount::new(mechanism, name, password, false), METADATA);
+            let result = authenticate(ScramAccount::new(mechanism, name, password, false), METADATA);
             assert_eq!(
-                result.map_err(|refusal| refusal.message),
+                result.map_err(|rejection| rejection.message),
                 if is_right { Ok(Identity::user(name)) } else { Err(None) }
             );
             assert_eq!(verifier().has_password(Mechanism::Scram(mechanism), name, password, METADATA), is_right);
@@ -81,30 +81,31 @@ fn only_the_right_password_passes() {
 
 #[test]
 fn an_unknown_user_has_the_same_salt_on_every_node() {
-    let answer = |seed: u8, first: &str| {
+    let respond = |seed: u8, first: &str| {
         ScramUsers::new(None, [seed; 32]).challenge(Sha256, first.as_bytes(), METADATA, "").unwrap().1
     };
-    assert_eq!(answer(1, "n,,n=bob,r=x"), answer(2, "n,,n=bob,r=x"));
-    assert_ne!(answer(1, "n,,n=bob,r=x"), answer(1, "n,,n=eve,r=x"));
-    assert_ne!(answer(1, "n,,n=bob,r=x"), answer(1, "n,,n=bob,r=x,tokenauth=true"));
+    assert_eq!(respond(1, "n,,n=bob,r=x"), respond(2, "n,,n=bob,r=x"));
+    assert_ne!(respond(1, "n,,n=bob,r=x"), respond(1, "n,,n=eve,r=x"));
+    assert_ne!(respond(1, "n,,n=bob,r=x"), respond(1, "n,,n=bob,r=x,tokenauth=true"));
     let real = format!("r=x,s={},i=4096", STANDARD.encode(new_salt(&mut random(1))));
-    assert_eq!(answer(1, "n,,n=bob,r=x").len(), real.len());
+    assert_eq!(respond(1, "n,,n=bob,r=x").len(), real.len());
 }
 
 #[test]
-fn a_node_accepts_its_own_login_before_and_beside_the_metadata() {
-    let passes =
-        |name, password, credentials| log_in(ScramAccount::new(Sha512, name, password, false), credentials).is_ok();
+fn a_node_accepts_its_own_authentication_before_and_beside_the_metadata() {
+    let passes = |name, password, credentials| {
+        authenticate(ScramAccount::new(Sha512, name, password, false), credentials).is_ok()
+    };
     assert!(passes("node", "of the file", None) && passes("node", "of the file", METADATA));
     assert!(passes("node", "pencil", METADATA));
     assert!(!passes("node", "pencil", None) && !passes("user", "of the file", METADATA));
-    assert!(log_in(ScramAccount::new(Sha512, "node", "of the file", true), None).is_err());
+    assert!(authenticate(ScramAccount::new(Sha512, "node", "of the file", true), None).is_err());
 }
 
 #[test]
-fn a_token_logs_in_as_its_owner_until_it_expires() {
+fn a_token_authenticates_as_its_owner_until_it_expires() {
     let with = |id: &str, of: &str, is_token| {
-        log_in(ScramAccount::new(Sha256, id, &token_password(&token_hmac(b"key", of)), is_token), METADATA)
+        authenticate(ScramAccount::new(Sha256, id, &token_password(&token_hmac(b"key", of)), is_token), METADATA)
     };
     let owner = Identity { name: "ann".into(), is_by_token: true, expires: Some(WallTime(NOW.0 + 1)) };
     assert_eq!(with("valid", "valid", true), Ok(owner));
@@ -113,7 +114,7 @@ fn a_token_logs_in_as_its_owner_until_it_expires() {
     {
         assert_eq!(with(id, of, is_token).unwrap_err().message, None, "{id}");
     }
-    assert!(log_in(ScramAccount::new(Sha256, "user", "pencil", true), METADATA).is_err());
+    assert!(authenticate(ScramAccount::new(Sha256, "user", "pencil", true), METADATA).is_err());
 }
 
 /// CVE-2024-56128.
@@ -121,14 +122,14 @@ fn a_token_logs_in_as_its_owner_until_it_expires() {
 fn a_replayed_proof_fails_and_a_nonce_that_ends_with_ours_passes() {
     let (users, (_, first)) = (verifier().scram, first_sent());
     let recorded = format!("c=biws,r={CLIENT_NONCE}{SERVER_NONCE},p={PROOF}");
-    let (challenge, answer) = users.challenge(Sha256, &first, METADATA, "new").unwrap();
+    let (challenge, response) = users.challenge(Sha256, &first, METADATA, "new").unwrap();
     for replayed in [recorded.clone(), recorded.replace(SERVER_NONCE, "new")] {
         assert!(users.verify(&challenge, replayed.as_bytes(), METADATA, NOW).is_err());
     }
     let passes = |nonce: String| {
         let sign = |key: &[u8], text: &str| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes());
         let key = sign(&salt_password(Sha256, b"pencil", &STANDARD.decode(SALT).unwrap(), 4096), "Client Key");
-        let signed = format!("n=user,r={CLIENT_NONCE},{},c=biws,r={nonce}", String::from_utf8_lossy(&answer));
+        let signed = format!("n=user,r={CLIENT_NONCE},{},c=biws,r={nonce}", String::from_utf8_lossy(&response));
         let signature = sign(digest::digest(&digest::SHA256, key.as_ref()).as_ref(), &signed);
         let proof: Vec<u8> = key.as_ref().iter().zip(signature.as_ref()).map(|(a, b)| a ^ b).collect();
         let last = format!("c=biws,r={nonce},p={}", STANDARD.encode(proof));
@@ -139,7 +140,7 @@ fn a_replayed_proof_fails_and_a_nonce_that_ends_with_ours_passes() {
 }
 
 #[test]
-fn malformed_first_messages_are_refused() {
+fn malformed_first_messages_are_rejected() {
     let long = format!("n,,n=user,r={}", "x".repeat(5000));
     for first in ["", "n,,", "n,,n=,r=x", "n,,n=a=b,r=x", "p=tls-unique,,n=user,r=x", "n,a=bob,n=user,r=x", &long] {
         assert!(verifier().scram.challenge(Sha256, first.as_bytes(), METADATA, "y").is_err(), "{first}");

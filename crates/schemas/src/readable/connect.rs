@@ -36,11 +36,11 @@ pub fn encode(original: &[u8], json: &str) -> Result<Vec<u8>, String> {
         Ok(None)
     })?;
     // A short decimal such as 1e900 takes hundreds of bytes.
-    let mut room = MAX_BYTES;
+    let mut space = MAX_BYTES;
     shape.convert(&mut payload, &mut |logical, value| {
         let stored = store(logical, value, is_numeric)?;
         let size = stored.as_ref().map_or(0, |json| json.to_string().len());
-        room = room.checked_sub(size).ok_or_else(|| format!("the record has more than {MAX_BYTES} bytes"))?;
+        space = space.checked_sub(size).ok_or_else(|| format!("the record has more than {MAX_BYTES} bytes"))?;
         Ok(stored)
     })?;
     Ok(format!(r#"{{"schema":{schema},"payload":{payload}}}"#).into_bytes())

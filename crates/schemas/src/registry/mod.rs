@@ -17,7 +17,7 @@ mod subject;
 pub mod wire;
 
 pub use api::{
-    Allowed, CONTENT_TYPE, Decision, EXTENDED_FIELDS_HEADER, MAX_BODY_BYTES, Request, Response, Right, answer, decide,
+    Allowed, CONTENT_TYPE, Decision, EXTENDED_FIELDS_HEADER, MAX_BODY_BYTES, Request, Response, Right, decide, respond,
 };
 pub use content::{Content, Guid, Reference, Version};
 pub use contract::has_rules;

@@ -44,8 +44,8 @@ impl Default for ParseCache {
 
 impl ParseCache {
     /// An entry that exceeds the budget must go before the next schema is built.
-    pub fn make_room(&self, text_bytes: usize) {
-        self.0.make_room(text_bytes * MIN_MEMORY_PER_BYTE);
+    pub fn make_space(&self, text_bytes: usize) {
+        self.0.make_space(text_bytes * MIN_MEMORY_PER_BYTE);
     }
 
     fn get<'a>(&self, contents: impl Iterator<Item = &'a Arc<Content>> + Clone, parse: impl Fn() -> Parsed) -> Parsed {
@@ -54,7 +54,7 @@ impl ParseCache {
             return entry.parsed;
         }
         let texts: usize = contents.clone().map(|content| content.text.len()).sum();
-        self.make_room(texts);
+        self.make_space(texts);
         let parsed = parse();
         let bytes = ENTRY_BYTES + texts + parsed.as_ref().map_or(0, |schema| schema.memory());
         self.0.insert(key, Entry { _contents: contents.cloned().collect(), parsed: parsed.clone() }, bytes);

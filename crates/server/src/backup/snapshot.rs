@@ -26,11 +26,11 @@ pub struct Snapshot {
 
 impl Snapshot {
     /// # Errors
-    /// The bucket's, or `Damaged`.
+    /// The bucket's, or `Corrupt`.
     pub async fn load(bucket: &dyn Bucket, cluster_id: &str, name: SnapshotName) -> Result<Snapshot, BucketError> {
         let key = name.key(cluster_id);
         let bytes = bucket.get(&key, None).await?;
-        decode(&bytes).map_err(|reason| BucketError::Damaged { key, reason })
+        decode(&bytes).map_err(|reason| BucketError::Corrupt { key, reason })
     }
 }
 
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn any_damage_is_noticed() {
+    fn any_corruption_is_noticed() {
         let bytes = encoded();
         for position in 0..bytes.len() {
             let mut flipped = bytes.to_vec();

@@ -132,7 +132,7 @@ impl Uploader<'_> {
             Ok(Snapshot { image, .. }) => {
                 Ok(image.broker(own.id).is_some_and(|then| then.incarnation == own.incarnation))
             }
-            Err(error @ BucketError::Damaged { .. }) => {
+            Err(error @ BucketError::Corrupt { .. }) => {
                 tracing::warn!("the newest backup cannot be restored: {error}");
                 Ok(name.version <= self.broker.health().metadata_version)
             }

@@ -3,7 +3,7 @@
 mod format;
 mod log4j;
 mod loggers;
-mod refusals;
+mod rejections;
 
 use std::io::{IsTerminal, Write};
 use std::sync::{Arc, OnceLock};
@@ -16,7 +16,7 @@ use tracing_subscriber::filter::LevelFilter;
 pub use self::format::LogFormat;
 use self::format::{Content, Formatter};
 use self::loggers::ProcessLoggers;
-pub(crate) use self::refusals::authorizer;
+pub(crate) use self::rejections::authorizer;
 
 /// The loggers, once logging has started.
 static LOGGERS: OnceLock<Arc<ProcessLoggers>> = OnceLock::new();

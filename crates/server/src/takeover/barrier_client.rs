@@ -40,7 +40,7 @@ pub(super) enum Instruction {
     Join(String, Running),
 }
 
-struct Answer {
+struct Reply {
     address: String,
     /// The stage of the report that it answers.
     stage: Stage,
@@ -51,7 +51,7 @@ struct Answer {
 pub(super) struct BarrierClient {
     runtime: Runtime,
     report: watch::Sender<Report>,
-    answers: mpsc::Receiver<Answer>,
+    responses: mpsc::Receiver<Reply>,
     wait_reasons: WaitReasons,
     clients: Option<KafkaClients>,
 }
@@ -67,7 +67,7 @@ impl BarrierClient {
         controller: Option<(Arc<BarrierService>, ListeningSocket)>,
     ) -> Result<BarrierClient, TakeoverError> {
         let runtime = multi_thread("takeover", 1).build().map_err(TakeoverError::of)?;
-        let (report, (sender, answers)) = (watch::Sender::new(report), mpsc::channel(1));
+        let (report, (sender, responses)) = (watch::Sender::new(report), mpsc::channel(1));
         let entered = runtime.enter();
         let own =
             config.voters.iter().find(|voter| voter.node_id == config.node_id).map(|it| (it.host.clone(), it.port));
@@ -83,7 +83,7 @@ impl BarrierClient {
             tokio::spawn(boxed(repeat(String::new(), report.subscribe(), sender, ask)));
         }
         drop(entered);
-        Ok(BarrierClient { runtime, report, answers, wait_reasons: WaitReasons::new(), clients })
+        Ok(BarrierClient { runtime, report, responses, wait_reasons: WaitReasons::new(), clients })
     }
 
     pub fn runtime(&self) -> &Runtime {
@@ -98,19 +98,19 @@ impl BarrierClient {
     ///
     /// # Errors
     /// A controller says that something stands in the way.
-    pub fn next(&mut self, patience: Option<Duration>) -> Result<Option<Instruction>, TakeoverError> {
-        let deadline = patience.map(|patience| Instant::now() + patience);
+    pub fn next(&mut self, max_wait: Option<Duration>) -> Result<Option<Instruction>, TakeoverError> {
+        let deadline = max_wait.map(|max_wait| Instant::now() + max_wait);
         loop {
-            let answers = &mut self.answers;
-            let answer = block_on(&self.runtime, async {
+            let responses = &mut self.responses;
+            let response = block_on(&self.runtime, async {
                 match deadline {
-                    Some(deadline) => timeout_at(deadline, answers.recv()).await.ok(),
-                    None => Some(answers.recv().await),
+                    Some(deadline) => timeout_at(deadline, responses.recv()).await.ok(),
+                    None => Some(responses.recv().await),
                 }
             });
-            let Some(answer) = answer else { return Ok(None) };
+            let Some(response) = response else { return Ok(None) };
             let no_controller = || TakeoverError::of("no controller is named: set controller.quorum.voters");
-            let Answer { address, stage, verdict } = answer.ok_or_else(no_controller)?;
+            let Reply { address, stage, verdict } = response.ok_or_else(no_controller)?;
             let report = self.report.borrow();
             let delay = match verdict {
                 Ok(Verdict::Running(running))
@@ -183,14 +183,14 @@ fn remote(
     let endpoint =
         endpoint(address).map_err(|error| TakeoverError(format!("{address} is not a valid address: {error}")))?;
     let channel = endpoint.connect_with_connector_lazy(connector(SILENCE_LIMIT, security.clone()));
-    let client = TakeoverClient::new(channel).max_decoding_message_size(wire::VERDICT_BYTES_MAX);
+    let client = TakeoverClient::new(channel).max_decoding_message_size(wire::MAX_VERDICT_BYTES);
     Ok(move |report: Report| -> futures::future::BoxFuture<'static, _> {
         let mut client = client.clone();
         Box::pin(async move {
-            let answer = client.report(wire::to_message(&report)).await.map_err(|status| {
+            let response = client.report(wire::to_message(&report)).await.map_err(|status| {
                 std::error::Error::source(&status).map_or_else(|| status.message().to_owned(), root_cause)
             })?;
-            answer.into_inner().verdict.ok_or_else(|| "it runs another version of Raftsman".to_owned())
+            response.into_inner().verdict.ok_or_else(|| "it runs another version of Raftsman".to_owned())
         })
     })
 }
@@ -198,7 +198,7 @@ fn remote(
 async fn repeat<F: Future<Output = Result<Verdict, String>>>(
     address: String,
     mut reports: watch::Receiver<Report>,
-    answers: mpsc::Sender<Answer>,
+    responses: mpsc::Sender<Reply>,
     ask: impl Fn(Report) -> F,
 ) {
     loop {
@@ -206,7 +206,8 @@ async fn repeat<F: Future<Output = Result<Verdict, String>>>(
         let (stage, verdict) = (report.stage, ask(report).await);
         let pause = if verdict.is_ok() { INTERVAL } else { INTERVAL_AFTER_ERROR };
         // A node that is busy goes on reporting. Verdicts repeat, so it misses nothing.
-        if let Ok(Err(_)) = timeout(INTERVAL, answers.send(Answer { address: address.clone(), stage, verdict })).await {
+        if let Ok(Err(_)) = timeout(INTERVAL, responses.send(Reply { address: address.clone(), stage, verdict })).await
+        {
             return;
         }
         // A changed report is sent at once.

@@ -81,7 +81,7 @@ impl CheckReport {
         let end = if is_whole { SegmentEnd::Whole } else { SegmentEnd::MayBeTorn };
         // First the replicas, because a running Kafka changes them after its metadata.
         let replicas = node::replicas(&directories)?;
-        let read = || kafka_log::read(&directories.metadata_folder(), end);
+        let read = || kafka_log::read(&directories.metadata_directory(), end);
         let kafka = (1..READ_ATTEMPTS).fold(read(), |kafka, _| kafka.or_else(|_| read()))?;
         let state = match (is_running, is_whole) {
             (true, _) => "It is running: stop it on all nodes before you start Raftsman.",
@@ -248,14 +248,14 @@ impl CheckReport {
 }
 
 fn expect_kafka(directories: &NodeDirectories) -> Result<Owner, TakeoverError> {
-    let folder = directories.metadata_folder();
+    let directory = directories.metadata_directory();
     Err(TakeoverError(match directories.owner()? {
         Owner::Kafka => return Ok(Owner::Kafka),
-        Owner::Raftsman if kafka_log::exists(&folder) || directories.has_raftsman_log() => {
+        Owner::Raftsman if kafka_log::exists(&directory) || directories.has_raftsman_log() => {
             "this node already belongs to Raftsman".into()
         }
         Owner::Raftsman => {
-            format!("{} has no metadata log of Kafka: check log.dirs and metadata.log.dir", folder.display())
+            format!("{} has no metadata log of Kafka: check log.dirs and metadata.log.dir", directory.display())
         }
         Owner::Arriving => "the takeover has begun: start Raftsman on all nodes".into(),
         Owner::Leaving => "the rollback has begun: finish it with raftsman takeover --back on all nodes".into(),

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use raftsman_config::ServerConfig;
-use raftsman_controller::METADATA_FOLDERS;
+use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_log::dir::{CleanShutdown, DirectoryError, Handover, LogDirectory, MetaProperties};
 use raftsman_log::fs::RealFs;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
@@ -76,7 +76,7 @@ impl Entry {
     /// Whether a broker has stored records here that is not Raftsman. That has joined a cluster by then,
     /// or has a journal.
     fn has_foreign_records(&self) -> bool {
-        let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
+        let entries = |directory: &Path| fs::read_dir(directory).into_iter().flatten().flatten();
         let has_records = |file: fs::DirEntry| {
             file.path().extension().is_some_and(|end| end == "log") && file.metadata().is_ok_and(|it| it.len() > 0)
         };
@@ -84,7 +84,7 @@ impl Entry {
             |properties: &MetaProperties| properties.cluster_id.is_some() || properties.directory_id.is_none();
         self.known().is_some_and(is_foreign)
             && !self.properties_contain("+journal")
-            && entries(&self.path).any(|folder| entries(&folder.path()).any(has_records))
+            && entries(&self.path).any(|directory| entries(&directory.path()).any(has_records))
     }
 }
 
@@ -136,11 +136,11 @@ impl NodeDirectories {
         if first.handover().is_some() && !entries().any(Entry::has_joined) {
             return Ok(Owner::Arriving);
         }
-        if has_raftsman { Ok(Owner::Raftsman) } else { self.refuse_foreign().map(|()| Owner::Raftsman) }
+        if has_raftsman { Ok(Owner::Raftsman) } else { self.reject_foreign().map(|()| Owner::Raftsman) }
     }
 
     /// Keeps a node from opening the logs of a Kafka whose metadata log it does not find.
-    fn refuse_foreign(&self) -> Result<(), TakeoverError> {
+    fn reject_foreign(&self) -> Result<(), TakeoverError> {
         let expected = self.entries[0].path.display();
         if let Some(Entry { path, .. }) = self.entries.iter().find(|entry| entry.has_kafkas_log()) {
             let path = path.display();
@@ -173,25 +173,25 @@ impl NodeDirectories {
         let mut found: Option<(&Path, &str)> = None;
         for entry in &self.entries {
             let path = entry.path.display();
-            let refuse = |why: String| Err(TakeoverError(format!("data directory {path} {why}")));
+            let reject = |why: String| Err(TakeoverError(format!("data directory {path} {why}")));
             let properties = match entry.properties.as_ref().map_err(TakeoverError::of)? {
                 Some(properties) => properties,
                 // A broker of Raftsman has no use for a `metadata.log.dir` of its own.
                 None if !entry.has_replicas && matches!(owner, Owner::Raftsman | Owner::Leaving) => continue,
-                None => return refuse("has no meta.properties: mount its disk, or take it out of the settings".into()),
+                None => return reject("has no meta.properties: mount its disk, or take it out of the settings".into()),
             };
             if properties.node_id != self.node_id {
-                return refuse(format!(
+                return reject(format!(
                     "belongs to node {}, not {}: correct node.id",
                     properties.node_id, self.node_id
                 ));
             }
             if owner == Owner::Kafka && (properties.has_joined || properties.handover.is_some()) {
-                return refuse("is Raftsman's, but the metadata log is Kafka's: give the node Kafka's log.dirs".into());
+                return reject("is Raftsman's, but the metadata log is Kafka's: give the node Kafka's log.dirs".into());
             }
             match (found, properties.cluster_id.as_deref()) {
                 (Some((other, one)), Some(id)) if one != id => {
-                    return refuse(format!("belongs to cluster {id}, but {} to cluster {one}", other.display()));
+                    return reject(format!("belongs to cluster {id}, but {} to cluster {one}", other.display()));
                 }
                 (None, Some(id)) => found = Some((&entry.path, id)),
                 _ => {}
@@ -218,12 +218,12 @@ impl NodeDirectories {
         self.entries[0].known().and_then(|properties| properties.directory_id).unwrap_or(DirectoryId::ZERO)
     }
 
-    pub fn metadata_folder(&self) -> PathBuf {
+    pub fn metadata_directory(&self) -> PathBuf {
         self.entries[0].path.join(METADATA_DIRECTORY)
     }
 
     pub fn has_raftsman_log(&self) -> bool {
-        self.metadata_folder().join(METADATA_FOLDERS[0]).exists()
+        self.metadata_directory().join(METADATA_DIRECTORIES[0]).exists()
     }
 
     /// Whether this is a broker that has closed its logs.
@@ -310,13 +310,13 @@ impl NodeDirectories {
 
 /// Leaves files with several names alone, because the owner may have made those links. For the same
 /// reason a symbolic link is followed only to a folder of the owner, and not into its subfolders.
-fn give_content(folder: &Path, (user, group): (u32, u32), is_recursive: bool) -> io::Result<()> {
-    for entry in fs::read_dir(folder)? {
+fn give_content(directory: &Path, (user, group): (u32, u32), is_recursive: bool) -> io::Result<()> {
+    for entry in fs::read_dir(directory)? {
         let entry = entry?;
         let found = entry.metadata()?;
-        let is_linked_folder = found.is_symlink()
+        let is_linked_directory = found.is_symlink()
             && fs::metadata(entry.path()).is_ok_and(|target| target.is_dir() && target.uid() == user);
-        if is_recursive && (found.is_dir() || is_linked_folder) {
+        if is_recursive && (found.is_dir() || is_linked_directory) {
             give_content(&entry.path(), (user, group), found.is_dir())?;
         }
         if found.uid() == 0 && (if found.is_dir() { is_recursive } else { found.nlink() == 1 }) {

@@ -62,7 +62,7 @@ impl FromKafka {
                 return Err(TakeoverError(format!(
                     "{} has the metadata of both Kafka and Raftsman: if Kafka ran last, move its directories store \
                      and snapshots away; otherwise its files",
-                    directories.metadata_folder().display()
+                    directories.metadata_directory().display()
                 )));
             }
             Owner::Kafka => Stage::Ready,
@@ -80,7 +80,7 @@ impl FromKafka {
         let security = node::security(config)?;
         let is_whole = self.stage == Stage::Ready && self.directories.was_stopped_cleanly();
         let end = if is_whole { SegmentEnd::Whole } else { SegmentEnd::MayBeTorn };
-        let kafka = match kafka_log::read(&self.directories.metadata_folder(), end) {
+        let kafka = match kafka_log::read(&self.directories.metadata_directory(), end) {
             Ok(kafka) => kafka,
             Err(unreadable) => {
                 let why = format!("{unreadable}. Let Kafka run and stop once more, or restore the file");
@@ -95,7 +95,7 @@ impl FromKafka {
                 return Ok(());
             }
         }
-        if let Some(obstacle) = node::findings(config, &kafka).refusal() {
+        if let Some(obstacle) = node::findings(config, &kafka).rejection() {
             return Err(TakeoverError(format!("{obstacle}. See raftsman takeover --check")));
         }
         report.position = kafka.position;
@@ -107,7 +107,7 @@ impl FromKafka {
         // A node that has marked its directories has passed the check, and can only go on.
         if self.stage == Stage::Ready {
             let findings = check::dry_run(config, &security, &self.directories, &imported.0, &replicas)?;
-            if let Some(obstacle) = findings.refusal() {
+            if let Some(obstacle) = findings.rejection() {
                 return Err(TakeoverError(format!("{obstacle}. See raftsman takeover --check")));
             }
             findings.losses.iter().for_each(|loss| tracing::warn!("takeover: {loss}"));
@@ -135,8 +135,13 @@ impl FromKafka {
         report: Report,
         socket: Option<ListeningSocket>,
     ) -> Result<(), TakeoverError> {
-        let barrier =
-            Barrier::new(report.clone(), node::voters(config, kafka), &image, Some(kafka.clone()), findings.refusal());
+        let barrier = Barrier::new(
+            report.clone(),
+            node::voters(config, kafka),
+            &image,
+            Some(kafka.clone()),
+            findings.rejection(),
+        );
         let barrier_service = BarrierService::new(barrier, image.clone(), None);
         let controller = socket.map(|socket| (barrier_service.clone(), socket));
         let mut barrier_client =
@@ -157,7 +162,7 @@ impl FromKafka {
                         .as_mut()
                         .ok_or_else(|| TakeoverError::of("a broker was told to form the cluster"))?;
                     block_on(barrier_client.runtime(), store.form(&image, voters))
-                        .map_err(TakeoverError::at(&self.directories.metadata_folder()))?;
+                        .map_err(TakeoverError::at(&self.directories.metadata_directory()))?;
                     findings.losses.iter().for_each(|loss| tracing::warn!("takeover: {loss}"));
                     let partitions: usize = image.topics.values().map(|topic| topic.partitions.len()).sum();
                     tracing::info!(topics = image.topics.len(), partitions, "takeover: Kafka's metadata is converted");
@@ -198,7 +203,7 @@ impl FromKafka {
 
     fn is_member(&self) -> Result<bool, TakeoverError> {
         let is_member = self.store.as_ref().map_or(Ok(false), StoppedController::is_member);
-        is_member.map_err(TakeoverError::at(&self.directories.metadata_folder()))
+        is_member.map_err(TakeoverError::at(&self.directories.metadata_directory()))
     }
 
     /// Checks that a running controller has what became of this Kafka's metadata.

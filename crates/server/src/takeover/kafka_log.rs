@@ -5,7 +5,7 @@ use std::io::{self, BufReader, ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use raftsman_controller::METADATA_FOLDERS;
+use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_takeover::kraft::{KafkaMetadata, LogReader, Position, ReadError, SegmentEnd};
 
 use super::TakeoverError;
@@ -22,9 +22,9 @@ struct Files {
 }
 
 impl Files {
-    fn list(folder: &Path) -> io::Result<Files> {
+    fn list(directory: &Path) -> io::Result<Files> {
         let mut files = Files::default();
-        for entry in fs::read_dir(folder)? {
+        for entry in fs::read_dir(directory)? {
             let path = entry?.path();
             let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
             if let Some(position) = Position::of_snapshot(name) {
@@ -40,17 +40,17 @@ impl Files {
 }
 
 /// Whether the folder has a log. `kafka-storage format` writes at most a snapshot at offset 0.
-pub(super) fn exists(folder: &Path) -> bool {
+pub(super) fn exists(directory: &Path) -> bool {
     let has_log = |files: Files| !files.segments.is_empty() || files.snapshots.iter().any(|(it, _)| it.end_offset > 0);
-    Files::list(folder).is_ok_and(has_log)
+    Files::list(directory).is_ok_and(has_log)
 }
 
 /// `end` is how the last segment may end.
 ///
 /// # Errors
 /// The file that cannot be read, and why.
-pub(super) fn read(folder: &Path, end: SegmentEnd) -> Result<KafkaMetadata, TakeoverError> {
-    let Files { mut snapshots, segments } = Files::list(folder).map_err(TakeoverError::at(folder))?;
+pub(super) fn read(directory: &Path, end: SegmentEnd) -> Result<KafkaMetadata, TakeoverError> {
+    let Files { mut snapshots, segments } = Files::list(directory).map_err(TakeoverError::at(directory))?;
     let mut reader = LogReader::default();
     let mut start = 0;
     if let Some((position, path)) = snapshots.pop() {
@@ -89,37 +89,37 @@ fn read_file<T>(path: &Path, read: impl FnOnce(BufReader<File>) -> Result<T, Rea
 
 /// Makes a snapshot Kafka's only file in the folder. It is written before the others are deleted, and
 /// supersedes them from then on.
-pub(super) fn replace(folder: &Path, position: Position, snapshot: &[u8]) -> io::Result<()> {
-    fs::create_dir_all(folder)?;
-    let (target, temporary) = (folder.join(position.snapshot_name()), folder.join("returned.tmp"));
+pub(super) fn replace(directory: &Path, position: Position, snapshot: &[u8]) -> io::Result<()> {
+    fs::create_dir_all(directory)?;
+    let (target, temporary) = (directory.join(position.snapshot_name()), directory.join("returned.tmp"));
     let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
     file.write_all(snapshot)?;
     file.sync_all()?;
     fs::rename(&temporary, &target)?;
-    sync(folder)?;
-    for entry in fs::read_dir(folder)? {
+    sync(directory)?;
+    for entry in fs::read_dir(directory)? {
         let path = entry?.path();
         if path != target && !path.is_dir() {
             fs::remove_file(path)?;
         }
     }
-    sync(folder)?;
-    folder.parent().map_or(Ok(()), sync)
+    sync(directory)?;
+    directory.parent().map_or(Ok(()), sync)
 }
 
 /// Deletes Raftsman's metadata. The store is renamed first, so that no part of it is ever read.
-pub(super) fn discard_raftsman_log(folder: &Path) -> io::Result<()> {
+pub(super) fn discard_raftsman_log(directory: &Path) -> io::Result<()> {
     let unless_missing =
         |done: io::Result<()>| done.or_else(|e| if e.kind() == ErrorKind::NotFound { Ok(()) } else { Err(e) });
-    let [store, snapshots] = METADATA_FOLDERS.map(|name| folder.join(name));
-    unless_missing(fs::remove_dir_all(folder.join(DISCARDED)))?;
-    unless_missing(fs::rename(store, folder.join(DISCARDED)))?;
-    unless_missing(sync(folder))?;
+    let [store, snapshots] = METADATA_DIRECTORIES.map(|name| directory.join(name));
+    unless_missing(fs::remove_dir_all(directory.join(DISCARDED)))?;
+    unless_missing(fs::rename(store, directory.join(DISCARDED)))?;
+    unless_missing(sync(directory))?;
     unless_missing(fs::remove_dir_all(snapshots))?;
-    unless_missing(fs::remove_dir_all(folder.join(DISCARDED)))?;
-    unless_missing(sync(folder))
+    unless_missing(fs::remove_dir_all(directory.join(DISCARDED)))?;
+    unless_missing(sync(directory))
 }
 
-fn sync(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
+fn sync(directory: &Path) -> io::Result<()> {
+    File::open(directory)?.sync_all()
 }

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use raftsman_broker::cluster::{MetadataCache, MetadataCredentials};
 use raftsman_broker::config::altered_stores;
-use raftsman_config::{ServerConfig, is_generated, sasl_differences, tls_settings, trial_login};
+use raftsman_config::{ServerConfig, is_generated, sasl_differences, tls_settings, trial_credentials};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::{block_on, current_thread};
-use raftsman_net::{ClientAuth, Login, Mechanism, SaslServer, SecurityProtocol, TlsSide};
+use raftsman_net::{ClientAuth, Mechanism, SaslCredentials, SaslServer, SecurityProtocol, TlsSide};
 use raftsman_sasl::{salt_password, scram_credential};
 use raftsman_settings::node::TAKEOVER_CLIENTS_VERIFIED;
 use raftsman_types::BrokerId;
@@ -74,7 +74,7 @@ pub(super) fn check(
         if let Some(sasl) = sasl {
             notes.extend(sasl.mechanisms().any(|it| it == Mechanism::OauthBearer).then_some(OF_OAUTH));
             check.obstacles.extend(sasl_differences(&config.settings, name, sasl).into_iter().map(about));
-            check.try_sasl(config, name, sasl, own_login(config, security, name), image);
+            check.try_sasl(config, name, sasl, own_credentials(config, security, name), image);
         }
     }
     if notes.contains(OF_TLS) {
@@ -108,28 +108,28 @@ impl ListenerCheck {
         config: &ServerConfig,
         name: &str,
         sasl: &SaslServer,
-        own: Option<&Login>,
+        own: Option<&SaslCredentials>,
         image: &MetadataImage,
     ) {
         for mechanism in sasl.mechanisms() {
             let (own, mut image) = (own.filter(|own| own.mechanism() == mechanism), image.clone());
-            let login = own.cloned().map_or_else(|| trial_login(&config.settings, name, mechanism), Ok);
-            let (login, method) = match (login, mechanism) {
-                (Ok(login), _) => (login, mechanism.to_string()),
+            let auth = own.cloned().map_or_else(|| trial_credentials(&config.settings, name, mechanism), Ok);
+            let (auth, method) = match (auth, mechanism) {
+                (Ok(auth), _) => (auth, mechanism.to_string()),
                 // The metadata has only hashes of passwords. This user exists only in a copy of the image.
                 (Err(_), Mechanism::Scram(variant)) => {
                     let (user, iterations) = ("takeover-check", 4096);
                     let salted = salt_password(variant, user.as_bytes(), b"salt", iterations);
                     let credential = scram_credential(variant, &salted, b"salt", iterations);
                     image.scram_users.insert((user.into(), variant), Arc::new(credential));
-                    (Login::scram(variant, user, user), format!("{mechanism} with a temporary user"))
+                    (SaslCredentials::scram(variant, user, user), format!("{mechanism} with a temporary user"))
                 }
                 (Err(why), _) => {
                     self.trials.push(format!("listener {name}, {mechanism}: not tried: {why}"));
                     continue;
                 }
             };
-            let rejection = authenticate(config, sasl, &login, image).err();
+            let rejection = authenticate(config, sasl, &auth, image).err();
             if let Some(why) = &rejection {
                 let text = format!("listener {name}: the node cannot authenticate to itself with {mechanism}: {why}");
                 // Kafka rejects a wrong password too, but may accept a token that fails here.
@@ -144,12 +144,17 @@ impl ListenerCheck {
     }
 }
 
-fn authenticate(config: &ServerConfig, sasl: &SaslServer, login: &Login, image: MetadataImage) -> Result<(), String> {
+fn authenticate(
+    config: &ServerConfig,
+    sasl: &SaslServer,
+    auth: &SaslCredentials,
+    image: MetadataImage,
+) -> Result<(), String> {
     let metadata = MetadataCache::default();
     metadata.publish(Arc::new(image));
     let credentials = MetadataCredentials::new(metadata, token_key(&config.settings));
     let runtime = current_thread().build().map_err(|error| error.to_string())?;
-    block_on(&runtime, sasl.check_login(login, &credentials))
+    block_on(&runtime, sasl.check_authentication(auth, &credentials))
 }
 
 fn of_tls(
@@ -174,10 +179,10 @@ fn of_tls(
     Ok(found)
 }
 
-fn own_login<'a>(config: &ServerConfig, security: &'a NodeSecurity, name: &str) -> Option<&'a Login> {
+fn own_credentials<'a>(config: &ServerConfig, security: &'a NodeSecurity, name: &str) -> Option<&'a SaslCredentials> {
     let map = &config.listeners;
     let dialed = [(&map.of_controllers, &security.to_controllers), (&map.inter_broker, &security.to_brokers)];
-    dialed.into_iter().find(|(listener, _)| *listener == name)?.1.login()
+    dialed.into_iter().find(|(listener, _)| *listener == name)?.1.auth()
 }
 
 /// A listener accepts the node's own SCRAM password, even if Kafka has replaced or deleted that password.
@@ -187,8 +192,8 @@ pub(super) fn revived_password(
     image: &MetadataImage,
 ) -> Option<String> {
     security.listeners.keys().find_map(|name| {
-        let login = own_login(config, security, name).filter(|login| !is_generated(login))?;
-        let (Mechanism::Scram(variant), (user, password)) = (login.mechanism(), login.scram_password()?) else {
+        let auth = own_credentials(config, security, name).filter(|auth| !is_generated(auth))?;
+        let (Mechanism::Scram(variant), (user, password)) = (auth.mechanism(), auth.scram_password()?) else {
             return None;
         };
         let is_current = image.scram_users.get(&(user.into(), variant)).is_some_and(|stored| {
@@ -199,7 +204,7 @@ pub(super) fn revived_password(
             format!(
                 "listener {name} would accept the {} password of user {user} in the node's JAAS configuration, which \
                  Kafka rejects: write the current password there, or set the user's password with kafka-configs",
-                login.mechanism()
+                auth.mechanism()
             )
         })
     })

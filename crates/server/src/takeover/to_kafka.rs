@@ -33,11 +33,11 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
     let unlocked = NodeDirectories::read(config);
     unlocked.cluster_id(unlocked.owner()?)?;
     let mut directories = NodeDirectories::lock(config)?;
-    let (owner, folder) = (directories.owner()?, directories.metadata_folder());
+    let (owner, directory) = (directories.owner()?, directories.metadata_directory());
     let cluster_id = directories.cluster_id(owner)?;
     let security = NodeSecurity::load(config).map_err(TakeoverError::of)?;
     // Kafka's files only help to find the voters, unless no controller has anything else.
-    let kafka = kafka_log::read(&folder, SegmentEnd::MayBeTorn).unwrap_or_default();
+    let kafka = kafka_log::read(&directory, SegmentEnd::MayBeTorn).unwrap_or_default();
     let mut stage = match owner {
         Owner::Kafka => Stage::Done,
         Owner::Leaving => Stage::Claimed,
@@ -88,7 +88,7 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
     }
     barrier_client.linger();
     directories.return_to_owners()?;
-    let returned = kafka_log::read(&folder, SegmentEnd::MayBeTorn).ok().filter(|kafka| kafka.metadata_version() > 0);
+    let returned = kafka_log::read(&directory, SegmentEnd::MayBeTorn).ok().filter(|kafka| kafka.metadata_version() > 0);
     Ok(returned.map(|kafka| level::release(kafka.metadata_version())))
 }
 
@@ -105,7 +105,7 @@ fn last_state(
     let store =
         Controller::open(&node::controller(config, security, directories, cluster_id)?).map_err(TakeoverError::of)?;
     let runtime = current_thread().build().map_err(TakeoverError::of)?;
-    let last = block_on(&runtime, store.last_state()).map_err(TakeoverError::at(&directories.metadata_folder()))?;
+    let last = block_on(&runtime, store.last_state()).map_err(TakeoverError::at(&directories.metadata_directory()))?;
     Ok(last.filter(|last| last.image.cluster_id.is_some()))
 }
 
@@ -144,7 +144,7 @@ fn barrier_service(
     exported.findings.losses.iter().for_each(|loss| tracing::warn!("takeover: {loss}"));
     let voters = voters.iter().map(|voter| voter.node_id).collect();
     Ok(BarrierService::new(
-        Barrier::new(report.clone(), voters, &image, None, exported.findings.refusal()),
+        Barrier::new(report.clone(), voters, &image, None, exported.findings.rejection()),
         image,
         Some(exported),
     ))
@@ -164,15 +164,15 @@ fn leave(
     cluster_id: &str,
     snapshot: Option<(Position, &[u8])>,
 ) -> Result<Stage, TakeoverError> {
-    let folder = directories.metadata_folder();
+    let directory = directories.metadata_directory();
     // A kill may have come between the marks of two directories.
     directories.mark(cluster_id, Handover::ToKafka)?;
     if let Some((position, content)) = snapshot {
-        kafka_log::replace(&folder, position, content).map_err(TakeoverError::at(&folder))?;
+        kafka_log::replace(&directory, position, content).map_err(TakeoverError::at(&directory))?;
     }
-    kafka_log::discard_raftsman_log(&folder).map_err(TakeoverError::at(&folder))?;
+    kafka_log::discard_raftsman_log(&directory).map_err(TakeoverError::at(&directory))?;
     let is_old = |kafka: KafkaMetadata| (1..level::DIRECTORIES).contains(&kafka.metadata_version());
-    directories.unmark(cluster_id, !kafka_log::read(&folder, SegmentEnd::MayBeTorn).is_ok_and(is_old))?;
+    directories.unmark(cluster_id, !kafka_log::read(&directory, SegmentEnd::MayBeTorn).is_ok_and(is_old))?;
     tracing::info!("takeover: the directories are Kafka's");
     Ok(Stage::Done)
 }

@@ -6,7 +6,7 @@ use raftsman_takeover::kraft::Position;
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition};
 
 /// The size limit of the answer to a report, which may have the whole metadata.
-pub(super) const VERDICT_BYTES_MAX: usize = 1 << 30;
+pub(super) const MAX_VERDICT_BYTES: usize = 1 << 30;
 
 pub(super) fn to_message(report: &Report) -> pb::NodeReport {
     let member = report.member.as_ref().map(|member| raft::MemberNode {

@@ -245,9 +245,9 @@ fn transactions(config: &ServerConfig) -> Result<TransactionConfig, ConfigError>
 /// The interval of a periodic task. Kafka accepts any number here; at least 50 ms avoids a busy
 /// loop.
 fn interval<T: Value + Into<i64>>(settings: &Settings, setting: Setting<T>) -> Duration {
-    const SHORTEST: Duration = Duration::from_millis(50);
+    const MIN_TIMEOUT: Duration = Duration::from_millis(50);
     let ms = settings.get(setting).map_or(0, Into::into);
-    Duration::from_millis(u64::try_from(ms).unwrap_or(0)).max(SHORTEST)
+    Duration::from_millis(u64::try_from(ms).unwrap_or(0)).max(MIN_TIMEOUT)
 }
 
 /// The setting has 32 bits in Kafka, although replication factors have 16.

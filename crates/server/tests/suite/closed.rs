@@ -3,31 +3,35 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use raftsman_client::{Client, ClientOptions, ClientTls, Login, NewTopic, Security, TlsSettings};
+use raftsman_client::{Client, ClientOptions, ClientTls, NewTopic, SaslCredentials, Security, TlsSettings};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterConfigsResourceResponse, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use raftsman_server::{Server, ServerConfig, ServerHandle, StartError};
-use raftsman_tls::{Authority, days_from_now};
+use raftsman_tls::{CertificateAuthority, days_from_now};
 
-use crate::support::PATIENCE;
+use crate::support::WAIT_TIMEOUT;
 
 const LISTENERS: &str = "CLIENTS://localhost:0,NODES://localhost:0,CONTROLLER://localhost:0";
 const SCRAM: &str = "ScramLoginModule required username=\"node\" password=\"node-secret\";";
 
-fn authority(name: &str) -> Authority {
-    Authority::create(name, days_from_now(90)).unwrap()
+fn authority(name: &str) -> CertificateAuthority {
+    CertificateAuthority::create(name, days_from_now(90)).unwrap()
 }
 
 /// Writes a key with its certificate for `localhost`, and returns the file's path.
-fn keystore(directory: &Path, file: &str, authority: &Authority) -> String {
+fn keystore(directory: &Path, file: &str, authority: &CertificateAuthority) -> String {
     let issued = authority.issue("node", &["localhost"], days_from_now(60)).unwrap();
     std::fs::write(directory.join(file), issued.key_pem + &issued.certificate_pem).unwrap();
     directory.join(file).to_str().unwrap().to_owned()
 }
 
-fn start(directory: &Path, authority: &Authority, settings: &[(&str, &str)]) -> Result<ServerHandle, StartError> {
+fn start(
+    directory: &Path,
+    authority: &CertificateAuthority,
+    settings: &[(&str, &str)],
+) -> Result<ServerHandle, StartError> {
     let (data, keystore) = (directory.join("data"), keystore(directory, "node.pem", authority));
     let general = [
         ("listeners", LISTENERS),
@@ -49,22 +53,22 @@ fn start(directory: &Path, authority: &Authority, settings: &[(&str, &str)]) -> 
 
 async fn ready(node: Result<ServerHandle, StartError>) -> ServerHandle {
     let node = node.unwrap();
-    tokio::time::timeout(PATIENCE, node.wait_ready()).await.unwrap().unwrap();
+    tokio::time::timeout(WAIT_TIMEOUT, node.wait_ready()).await.unwrap().unwrap();
     node
 }
 
-fn security(trusted: &Authority, keystore: Option<&str>, login: Option<Login>) -> Security {
+fn security(trusted: &CertificateAuthority, keystore: Option<&str>, auth: Option<SaslCredentials>) -> Security {
     let lookup = |key: &str| match key {
         "ssl.truststore.type" | "ssl.keystore.type" => Some("PEM".to_owned()),
         "ssl.truststore.certificates" => Some(trusted.certificate_pem().to_owned()),
         "ssl.keystore.location" => keystore.map(str::to_owned),
         _ => None,
     };
-    Security::new(Some(Arc::new(ClientTls::new("test", TlsSettings::read(lookup).unwrap()).unwrap())), login)
+    Security::new(Some(Arc::new(ClientTls::new("test", TlsSettings::read(lookup).unwrap()).unwrap())), auth)
 }
 
-fn alice(trusted: &Authority) -> Security {
-    security(trusted, None, Some(Login::plain("alice", "secret")))
+fn alice(trusted: &CertificateAuthority) -> Security {
+    security(trusted, None, Some(SaslCredentials::plain("alice", "secret")))
 }
 
 async fn connect(node: &ServerHandle, listener: &str, security: Security) -> Result<Client, String> {
@@ -83,7 +87,7 @@ async fn until_connected(node: &ServerHandle, listener: &str, security: Security
             }
         }
     };
-    tokio::time::timeout(PATIENCE, trying).await.expect("the new certificate is served")
+    tokio::time::timeout(WAIT_TIMEOUT, trying).await.expect("the new certificate is served")
 }
 
 async fn set_keystore(client: &Client, listener: &str, path: &str) -> AlterConfigsResourceResponse {
@@ -120,7 +124,7 @@ async fn a_closed_node_serves_those_whom_it_knows_and_tells_the_others_why_not()
 }
 
 #[tokio::test]
-async fn a_controller_takes_its_own_scram_login_before_it_has_users() {
+async fn a_controller_takes_its_own_scram_authentication_before_it_has_users() {
     let (directory, ours) = (tempfile::tempdir().unwrap(), authority("ours"));
     let scram = [
         ("listener.security.protocol.map", "CLIENTS:SASL_SSL,NODES:SSL,CONTROLLER:SASL_SSL"),
@@ -150,8 +154,8 @@ async fn a_certificate_is_replaced_by_its_file_or_by_a_setting() {
     keystore(directory.path(), "clients.pem", &second);
     let client = until_connected(&node, "CLIENTS", alice(&second)).await;
     let alter = async |path: &str| set_keystore(&client, "clients", path).await;
-    let refusal = alter("/no/such.pem").await.error_message.unwrap();
-    assert!(refusal.contains("CLIENTS") && refusal.contains("no such file"), "{refusal}");
+    let rejection = alter("/no/such.pem").await.error_message.unwrap();
+    assert!(rejection.contains("CLIENTS") && rejection.contains("no such file"), "{rejection}");
     assert_eq!(alter(&keystore(directory.path(), "next.pem", &third)).await.error_code, 0);
     until_connected(&node, "CLIENTS", alice(&third)).await;
     stop(node).await;
@@ -179,7 +183,11 @@ async fn a_controller_serves_a_second_listener_and_rotates_its_keystore() {
         ("sasl.jaas.config", "PlainLoginModule required user_alice=secret;"),
     ];
     let node = ready(start(directory.path(), &first, &settings)).await;
-    assert!(connect(&node, "CONTROLLER2", security(&first, None, Some(Login::plain("alice", "wrong")))).await.is_err());
+    assert!(
+        connect(&node, "CONTROLLER2", security(&first, None, Some(SaslCredentials::plain("alice", "wrong"))))
+            .await
+            .is_err()
+    );
     let client = connect(&node, "CONTROLLER2", alice(&first)).await.unwrap();
     assert!(set_keystore(&client, "controller2", "/no/such.pem").await.error_message.unwrap().contains("no such file"));
     assert_eq!(

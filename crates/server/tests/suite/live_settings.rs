@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::support::{Node, PATIENCE};
+use crate::support::{Node, WAIT_TIMEOUT};
 use raftsman_client::{NewTopic, Producer, ProducerOptions, ProducerRecord};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
@@ -55,8 +55,8 @@ impl Topics {
             configs: settings.iter().map(config).collect(),
         };
         let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
-        let answer = self.node.client.any_connection().await.unwrap().request(&request, 1).await.unwrap();
-        assert_eq!(answer.responses[0].error_code, 0, "{:?}", answer.responses[0].error_message);
+        let response = self.node.client.any_connection().await.unwrap().request(&request, 1).await.unwrap();
+        assert_eq!(response.responses[0].error_code, 0, "{:?}", response.responses[0].error_message);
     }
 
     async fn produce(&self, topic: &str, key: &str, value: Option<&str>) {
@@ -87,8 +87,8 @@ impl Topics {
                 topics: vec![topic],
                 ..Default::default()
             };
-            let answer = self.node.client.any_connection().await.unwrap().request(&request, 12).await.unwrap();
-            let partition = &answer.responses[0].partitions[0];
+            let response = self.node.client.any_connection().await.unwrap().request(&request, 12).await.unwrap();
+            let partition = &response.responses[0].partitions[0];
             assert_eq!(partition.error_code, 0);
             let bytes = partition.records.clone().unwrap_or_default().into_contiguous();
             if bytes.is_empty() {
@@ -126,7 +126,7 @@ async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, wait).await.expect(what);
+    tokio::time::timeout(WAIT_TIMEOUT, wait).await.expect(what);
 }
 
 /// Whether the file system can preallocate space for a file.

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::{Node, PATIENCE};
+use crate::support::{Node, WAIT_TIMEOUT};
 use bytes::Bytes;
 use raftsman_client::{Consumer, ConsumerOptions, NewTopic, StartAt};
 use raftsman_log::fs::RealFs;
@@ -58,7 +58,7 @@ async fn values(node: &Node, read_committed: bool) -> Vec<String> {
             }
         }
     };
-    tokio::time::timeout(PATIENCE, read).await.unwrap();
+    tokio::time::timeout(WAIT_TIMEOUT, read).await.unwrap();
     values
 }
 

@@ -77,7 +77,7 @@ fn stock_files_start_a_node() {
 }
 
 #[test]
-fn a_second_node_on_the_same_data_or_port_is_refused() {
+fn a_second_node_on_the_same_data_or_port_is_rejected() {
     let root = tempfile::tempdir().unwrap();
     let (first, second) = (root.path().join("first"), root.path().join("second"));
     let node = Server::start(single(&first), None).unwrap();
@@ -99,7 +99,7 @@ fn a_second_node_on_the_same_data_or_port_is_refused() {
 }
 
 #[test]
-fn another_node_id_is_refused() {
+fn another_node_id_is_rejected() {
     let root = tempfile::tempdir().unwrap();
     let node = Server::start(single(root.path()), None).unwrap();
     wait_ready(&node);

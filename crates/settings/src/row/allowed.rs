@@ -3,7 +3,7 @@ use std::fmt::Display;
 use super::kind::ConfigKind;
 
 /// Larger bounds are those of the type and are not shown.
-const LARGEST_SHOWN_BOUND: i64 = i64::MAX / 2;
+const MAX_SHOWN_BOUND: i64 = i64::MAX / 2;
 
 impl ConfigKind {
     /// Describes the allowed values, for error messages.
@@ -11,7 +11,7 @@ impl ConfigKind {
         match self {
             ConfigKind::Boolean => "true or false".to_owned(),
             ConfigKind::Short { min, max } | ConfigKind::Int { min, max } | ConfigKind::Long { min, max } => {
-                between("an integer", min, min < -LARGEST_SHOWN_BOUND, max, max > LARGEST_SHOWN_BOUND)
+                between("an integer", min, min < -MAX_SHOWN_BOUND, max, max > MAX_SHOWN_BOUND)
             }
             ConfigKind::IntOr { min, max, or } => format!("an integer from {min} to {max}, or {or}"),
             ConfigKind::Double { min, max } => between("a number", min, min == f64::MIN, max, max == f64::MAX),

@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn files_that_are_not_text_are_refused() {
+    fn files_that_are_not_text_are_rejected() {
         let odd = [utf16("\u{feff}a=1", u16::to_le_bytes), vec![0]].concat();
         let utf32: Vec<u8> = "\u{feff}a=1".chars().flat_map(|character| u32::from(character).to_le_bytes()).collect();
         for bytes in [odd, utf32, b"a=1\0".to_vec(), vec![0; 8]] {

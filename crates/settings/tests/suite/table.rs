@@ -39,7 +39,7 @@ fn a_topics_default_is_that_of_the_broker_setting_it_falls_back_to() {
 }
 
 #[test]
-fn refused_values_are_reported_with_kafkas_messages() {
+fn rejected_values_are_reported_with_kafkas_messages() {
     let table = [
         ("nosuch", "1", "Unknown topic config name: nosuch"),
         ("retention.ms", "x", "Invalid value x for configuration retention.ms: Not a number of type LONG"),
@@ -112,29 +112,32 @@ fn only_some_broker_settings_can_be_altered_while_brokers_run() {
     use BrokerConfigScope::{Broker, Cluster};
     assert_eq!(DynamicBrokerConfig::validate("log.retention.ms", "5", Broker), Ok(()));
     assert_eq!(DynamicBrokerConfig::validate("min.insync.replicas", "2", Cluster), Ok(()));
-    let refused = |key: &str, value: &str, scope| {
+    let rejected = |key: &str, value: &str, scope| {
         DynamicBrokerConfig::validate(key, value, scope).err().map(|error| error.to_string())
     };
     assert_eq!(
-        refused("min.insync.replicas", "2", Broker).as_deref(),
+        rejected("min.insync.replicas", "2", Broker).as_deref(),
         Some(
             "min.insync.replicas cannot be set for a single broker: alter the cluster-wide default (empty broker name) instead"
         )
     );
     let at_start = "listeners cannot be updated dynamically in this version: set it in server.properties and restart";
-    assert_eq!(refused("listeners", "PLAINTEXT://:1", Broker).as_deref(), Some(at_start));
-    assert_eq!(refused("max.connections", "5", Broker), None);
-    let limits = |value| refused("max.connections.per.ip.overrides", value, Broker);
+    assert_eq!(rejected("listeners", "PLAINTEXT://:1", Broker).as_deref(), Some(at_start));
+    assert_eq!(rejected("max.connections", "5", Broker), None);
+    let limits = |value| rejected("max.connections.per.ip.overrides", value, Broker);
     assert_eq!((limits("127.0.0.1:5, [::1]:0"), limits("")), (None, None));
     assert!(limits("127.0.0.1").is_some_and(|message| message.contains("Expected host:count")));
     for key in ["leader.replication.throttled.rate", "follower.replication.throttled.rate"] {
         assert_eq!(DynamicBrokerConfig::validate(key, "0", Broker), Ok(()));
         assert_eq!(DynamicBrokerConfig::validate(key, "9223372036854775807", Cluster), Ok(()));
         let message = format!("Invalid value -1 for configuration {key}: Value must be at least 0");
-        assert_eq!(refused(key, "-1", Cluster), Some(message));
+        assert_eq!(rejected(key, "-1", Cluster), Some(message));
     }
-    assert_eq!(refused("node.id", "2", Cluster).as_deref(), Some("Cannot update these configs dynamically: [node.id]"));
-    let only_prefixed = refused("ssl.truststore.type", "PKCS12", Broker);
+    assert_eq!(
+        rejected("node.id", "2", Cluster).as_deref(),
+        Some("Cannot update these configs dynamically: [node.id]")
+    );
+    let only_prefixed = rejected("ssl.truststore.type", "PKCS12", Broker);
     assert!(only_prefixed.is_some_and(|message| message.contains("listener.name.NAME.ssl.truststore.type")));
     for (of_listener, part) in [
         ("ssl.client.auth", "set it in server.properties"),
@@ -142,36 +145,36 @@ fn only_some_broker_settings_can_be_altered_while_brokers_run() {
         ("max.connections.per.ip", "no effect"),
     ] {
         let name = format!("listener.name.outside.{of_listener}");
-        assert!(refused(&name, "2", Broker).is_some_and(|message| message.contains(part)), "{name}");
+        assert!(rejected(&name, "2", Broker).is_some_and(|message| message.contains(part)), "{name}");
     }
     let keystore = "listener.name.outside.ssl.keystore.location";
-    assert_eq!(refused(keystore, "/new.p12", Broker), None);
-    assert!(refused(keystore, "/new.p12", Cluster).is_some_and(|message| message.contains("broker id")));
-    assert!(refused(keystore, "${env:HOME}", Broker).is_some_and(|message| message.contains("placeholder")));
-    assert!(refused("ssl.client.auth", "required", Broker).is_some());
-    assert_eq!(refused("num.io.threads", "2", Cluster), None, "without effect, as in files");
-    assert!(refused("num.io.threads", "many", Cluster).is_some_and(|message| message.contains("type INT")));
-    assert_eq!(refused("a.plugins.own", "2", Broker), None, "as in Kafka");
+    assert_eq!(rejected(keystore, "/new.p12", Broker), None);
+    assert!(rejected(keystore, "/new.p12", Cluster).is_some_and(|message| message.contains("broker id")));
+    assert!(rejected(keystore, "${env:HOME}", Broker).is_some_and(|message| message.contains("placeholder")));
+    assert!(rejected("ssl.client.auth", "required", Broker).is_some());
+    assert_eq!(rejected("num.io.threads", "2", Cluster), None, "without effect, as in files");
+    assert!(rejected("num.io.threads", "many", Cluster).is_some_and(|message| message.contains("type INT")));
+    assert_eq!(rejected("a.plugins.own", "2", Broker), None, "as in Kafka");
     assert_eq!(
-        refused("log.retention.hours", "x", Cluster).as_deref(),
+        rejected("log.retention.hours", "x", Cluster).as_deref(),
         Some("Invalid value x for configuration log.retention.hours: Not a number of type LONG")
     );
 }
 
 #[test]
 fn protection_and_placeholders_cannot_be_set_while_brokers_run_but_limits_of_listeners_can() {
-    let refusal = |key, value| {
+    let rejection = |key, value| {
         let checked = DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster);
         checked.err().map(|error| error.to_string()).unwrap_or_default()
     };
-    assert!(refusal("principal.builder.class", "com.example.Strict").contains("is unsafe to ignore"));
-    assert!(refusal("super.users", "User:admin").contains("these configs dynamically"));
-    assert!(refusal("ssl.provider", "${file:/secrets:key}").contains("placeholder"));
-    assert!(refusal("listener.name.outside.max.connections", "-1").contains("at least 0"));
+    assert!(rejection("principal.builder.class", "com.example.Strict").contains("is unsafe to ignore"));
+    assert!(rejection("super.users", "User:admin").contains("these configs dynamically"));
+    assert!(rejection("ssl.provider", "${file:/secrets:key}").contains("placeholder"));
+    assert!(rejection("listener.name.outside.max.connections", "-1").contains("at least 0"));
     for (key, value) in
         [("listener.name.outside.max.connections", "3"), ("listener.name.outside.max.connection.creation.rate", "3")]
     {
-        assert_eq!(refusal(key, value), "", "{key}");
+        assert_eq!(rejection(key, value), "", "{key}");
     }
 }
 

@@ -6,7 +6,7 @@ use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::{BrokerId, MonotonicTime, listed};
 
 use super::{Direction, Report, Stage};
-use crate::findings::NAMED_MAX;
+use crate::findings::MAX_NAMED;
 use crate::kraft::{KafkaMetadata, Position};
 use crate::node_check::no_authorizer;
 
@@ -139,7 +139,7 @@ impl Barrier {
             return Some(Decision::Stop(format!(
                 "takeover.without of controller {id} excludes half of the voters {} or more, and only a majority has \
                  all metadata: bring more of them back",
-                listed(&self.voters, NAMED_MAX)
+                listed(&self.voters, MAX_NAMED)
             )));
         }
         let missing: Vec<BrokerId> =
@@ -147,7 +147,7 @@ impl Barrier {
         let waited_for = match missing.as_slice() {
             [] => String::new(),
             [one] => format!("node {one}"),
-            several => format!("nodes {}", listed(several, NAMED_MAX)),
+            several => format!("nodes {}", listed(several, MAX_NAMED)),
         };
         let longest = self.voter_reports().max_by_key(|it| (it.has_raftsman_log, it.position, Reverse(it.node_id)));
         if longest.is_some_and(|longest| longest.node_id != id) {
@@ -189,7 +189,7 @@ impl Barrier {
 
     fn next_step(&self, node_id: BrokerId, stage: Stage) -> Decision {
         let behind =
-            |stage: Stage| listed(self.reports().filter(|it| it.stage < stage).map(|it| it.node_id), NAMED_MAX);
+            |stage: Stage| listed(self.reports().filter(|it| it.stage < stage).map(|it| it.node_id), MAX_NAMED);
         let unclaimed = behind(Stage::Claimed);
         let is_own = node_id == self.node_id;
         let unfinished = self.others.values().filter(|(it, _)| it.stage < Stage::Done).map(|(it, _)| it.node_id);
@@ -199,7 +199,7 @@ impl Barrier {
             (Direction::FromKafka, _) if is_own => Decision::Commit,
             (Direction::FromKafka, _) => Decision::Wait(format!("controller {} to form the cluster", self.node_id)),
             // The others need this controller's metadata until they have stored it.
-            (Direction::ToKafka, _) => match listed(unfinished.chain(self.optional_nodes.keys().copied()), NAMED_MAX) {
+            (Direction::ToKafka, _) => match listed(unfinished.chain(self.optional_nodes.keys().copied()), MAX_NAMED) {
                 unfinished if is_own && !unfinished.is_empty() => {
                     Decision::Wait(format!("node {unfinished} to store Kafka's metadata"))
                 }

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use raftsman_metadata::{MetadataImage, RetentionConflict, StaticSettings};
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicIdPartition, listed};
 
-use crate::findings::NAMED_MAX;
+use crate::findings::MAX_NAMED;
 use crate::kraft::{KafkaMetadata, Position};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -71,7 +71,7 @@ impl Report {
                 at.partition, at.topic_id
             ),
         });
-        Some(listed(named, NAMED_MAX)).filter(|named| !named.is_empty()).map(|named| {
+        Some(listed(named, MAX_NAMED)).filter(|named| !named.is_empty()).map(|named| {
             format!(
                 "node {} has replicas that are newer than Kafka's metadata: {named}; restore the controllers' newest \
                  metadata, or move directories of deleted topics away",

@@ -19,13 +19,13 @@ impl Import {
         for record in kafka.acls.values() {
             match acl(record) {
                 Some(acl) if acl.host.contains('/') && kafka.metadata_version() < level::NETWORKS_IN_ACLS => {
-                    self.refuse(format!(
+                    self.reject(format!(
                         "an ACL matches nobody under this Kafka, but would match a network here: remove {acl}"
                     ));
                 }
                 Some(acl) => self.add(MetadataRecord::CreateAcl { id: record.id, acl: Arc::new(acl) }),
                 // Even without an ALLOW a resource may be open: `allow.everyone.if.no.acl.found`.
-                None => self.refuse(format!(
+                None => self.reject(format!(
                     "an ACL of {} for {} has an unknown resource type or operation: remove it with kafka-acls",
                     record.principal, record.resource_name
                 )),

@@ -77,29 +77,29 @@ struct Import {
 impl Import {
     fn add(&mut self, record: MetadataRecord) {
         if let Err(broken) = self.image.try_replay_record(&record) {
-            self.refuse(format!("Kafka's metadata is inconsistent ({broken}): repair it under Kafka"));
+            self.reject(format!("Kafka's metadata is inconsistent ({broken}): repair it under Kafka"));
         }
     }
 
-    fn refuse(&mut self, obstacle: String) {
+    fn reject(&mut self, obstacle: String) {
         self.findings.obstacles.push(obstacle);
     }
 
     fn check_release(&mut self, kafka: &KafkaMetadata) {
         match kafka.metadata_version() {
-            ..level::OLDEST => self.refuse(
+            ..level::OLDEST => self.reject(
                 "the metadata is from before Kafka 3.3, or the cluster has never run: start Kafka 3.3 or later on it, and run \
                  kafka-features upgrade --metadata 3.3"
                     .to_owned(),
             ),
             level::OLDEST..=level::NEWEST => {}
-            newer => self.refuse(format!(
+            newer => self.reject(format!(
                 "metadata.version={newer} is from a Kafka after 4.4: use a newer Raftsman, or copy with raftsman link"
             )),
         }
         let has_zk_broker = kafka.brokers.values().any(|broker| broker.is_migrating_zk_broker && !broker.fenced);
         if MIGRATING.contains(&kafka.zk_migration_state) || has_zk_broker {
-            self.refuse("the migration from ZooKeeper is not finished: finalize it under Kafka".to_owned());
+            self.reject("the migration from ZooKeeper is not finished: finalize it under Kafka".to_owned());
         }
     }
 
@@ -113,7 +113,7 @@ impl Import {
             if features::levels(features::SUPPORTED, name).contains(&level) {
                 self.add(MetadataRecord::SetFeatureLevel { name: name.into(), level });
             } else {
-                self.refuse(format!(
+                self.reject(format!(
                     "the feature {name}={level} is not supported: lower it with kafka-features, or copy with raftsman link"
                 ));
             }

@@ -10,7 +10,7 @@ use raftsman_settings::{
 use raftsman_types::listed;
 
 use super::Import;
-use crate::findings::NAMED_MAX;
+use crate::findings::MAX_NAMED;
 use crate::kraft::{KafkaMetadata, level};
 use crate::topic_defaults::is_ignored_by_kafka;
 
@@ -29,7 +29,7 @@ enum Fate {
     WithoutEffect,
     LeftOut,
     Tiered,
-    Refused,
+    Rejected,
 }
 
 /// Whether a broker's setting decides who may connect.
@@ -63,16 +63,16 @@ impl Import {
             }
         }
         for ((fate, key, why), resources) in affected {
-            let (resources, losses) = (listed(resources, NAMED_MAX), &mut self.findings.losses);
+            let (resources, losses) = (listed(resources, MAX_NAMED), &mut self.findings.losses);
             match fate {
                 Fate::WithoutEffect => losses.push(format!("{key} of {resources} is kept, but has no effect")),
                 Fate::LeftOut => losses.push(format!("{key} of {resources} is left out: {why}")),
-                Fate::Tiered => self.refuse(format!(
+                Fate::Tiered => self.reject(format!(
                     "tiered storage is on for {resources}, and the remote records could not be read: turn it off under \
                      Kafka, or copy with raftsman link"
                 )),
-                Fate::Refused => {
-                    self.refuse(format!("{key} of {resources} cannot be migrated ({why}): change it under Kafka"))
+                Fate::Rejected => {
+                    self.reject(format!("{key} of {resources} cannot be migrated ({why}): change it under Kafka"))
                 }
             }
         }
@@ -82,7 +82,7 @@ impl Import {
     pub(super) fn check_schema_validation(&mut self) {
         let image = &self.image;
         let validating =
-            listed(image.topic_ids.keys().filter(|topic| image.schema_validation(topic).is_some()), NAMED_MAX);
+            listed(image.topic_ids.keys().filter(|topic| image.schema_validation(topic).is_some()), MAX_NAMED);
         if validating.is_empty() {
             return;
         }
@@ -95,7 +95,7 @@ impl Import {
             Some(1) => (format!("records of {SCHEMAS_TOPIC} can expire"), "give it cleanup.policy=compact under Kafka"),
             Some(count) => (format!("{SCHEMAS_TOPIC} has {count} partitions instead of one"), turn_off),
         };
-        self.refuse(format!(
+        self.reject(format!(
             "schema validation is on for {validating}, but {fault}, so all records would be rejected: {remedy}"
         ));
     }
@@ -116,7 +116,7 @@ fn fate(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, Stri
         (Some(known), Ok(())) if known.has_effect => None,
         (None, _) | (_, Ok(())) => Some((Fate::WithoutEffect, String::new())),
         (_, Err(error)) if resource.resource_type == ConfigResourceType::Topic && !SIZES.contains(&key) => {
-            Some((Fate::Refused, error.to_string()))
+            Some((Fate::Rejected, error.to_string()))
         }
         (_, Err(error)) => Some((Fate::LeftOut, error.to_string())),
     }
@@ -132,8 +132,8 @@ fn fate_on_broker(resource: &ConfigResource, key: &str, value: &str) -> Option<(
             let known = ConfigKey::overridden(key).or_else(|| ConfigKey::of_node(key));
             known.is_none_or(|known| !known.has_effect).then(|| (Fate::WithoutEffect, String::new()))
         }
-        Err(error @ InvalidConfig::MissingProtection { .. }) => Some((Fate::Refused, error.to_string())),
-        Err(error) if deletes => Some((Fate::Refused, error.to_string())),
+        Err(error @ InvalidConfig::MissingProtection { .. }) => Some((Fate::Rejected, error.to_string())),
+        Err(error) if deletes => Some((Fate::Rejected, error.to_string())),
         Err(InvalidConfig::InvalidValue { reason, .. }) => Some((Fate::LeftOut, reason)),
         Err(_) => Some((Fate::LeftOut, "only server.properties can set it".to_owned())),
     }

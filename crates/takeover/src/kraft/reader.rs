@@ -15,9 +15,9 @@ use super::record::decode;
 use super::{KafkaMetadata, KafkaRecord, Position, Voter};
 
 /// How far the offset of a batch behind damage may be ahead for it to count as one.
-const OFFSETS_BEHIND_DAMAGE: i64 = 1 << 24;
+const OFFSETS_BEHIND_CORRUPTION: i64 = 1 << 24;
 /// How many such batches are checked. Each check may read the rest of the file.
-const CHECKS_BEHIND_DAMAGE: usize = 16;
+const CHECKS_BEHIND_CORRUPTION: usize = 16;
 
 /// Why a file cannot be read. The caller adds its name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -193,10 +193,10 @@ fn check_offset(batch: &RecordBatch, expected: i64) -> Result<(), String> {
 /// Whether a whole batch follows an invalid one. Then that is damage, and not the end of a write.
 fn has_later_batch(rest: &Bytes, next_offset: i64) -> bool {
     let is_near = |header: BatchHeader| {
-        header.base_offset.checked_sub(next_offset).is_some_and(|ahead| (1..OFFSETS_BEHIND_DAMAGE).contains(&ahead))
+        header.base_offset.checked_sub(next_offset).is_some_and(|ahead| (1..OFFSETS_BEHIND_CORRUPTION).contains(&ahead))
     };
     let starts = (1..rest.len()).filter(|at| BatchHeader::parse(&rest[*at..]).is_ok_and(is_near));
-    starts.take(CHECKS_BEHIND_DAMAGE).any(|at| checked(rest.slice(at..)).is_ok())
+    starts.take(CHECKS_BEHIND_CORRUPTION).any(|at| checked(rest.slice(at..)).is_ok())
 }
 
 fn checked(bytes: Bytes) -> Result<RecordBatch, String> {

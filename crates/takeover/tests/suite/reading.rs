@@ -67,15 +67,15 @@ fn a_transaction_counts_at_its_end() {
 }
 
 #[test]
-fn every_cut_and_every_damaged_checksum_of_a_snapshot_is_refused() {
+fn every_cut_and_every_corrupt_checksum_of_a_snapshot_is_rejected() {
     let whole = snapshot();
     let expected = read(Some((SNAPSHOT, &whole)), &[], SegmentEnd::Whole).unwrap();
     for at in 0..whole.len() {
         assert!(read(Some((SNAPSHOT, &whole[..at])), &[], SegmentEnd::Whole).is_err(), "cut at {at}");
-        let mut damaged = whole.clone();
-        damaged[at] ^= 0x10;
+        let mut corrupt = whole.clone();
+        corrupt[at] ^= 0x10;
         // A batch's epoch has no checksum, and no meaning in a snapshot.
-        let found = read(Some((SNAPSHOT, &damaged)), &[], SegmentEnd::Whole);
+        let found = read(Some((SNAPSHOT, &corrupt)), &[], SegmentEnd::Whole);
         assert!(found.is_err() || found.as_ref() == Ok(&expected), "byte {at}");
     }
 }
@@ -90,9 +90,9 @@ fn only_the_last_batch_may_be_torn() {
         }
     }
     for at in 0..last {
-        let mut damaged = whole.clone();
-        damaged[at] ^= 0x10;
-        assert!(read(None, &damaged, SegmentEnd::MayBeTorn).is_err(), "byte {at}");
+        let mut corrupt = whole.clone();
+        corrupt[at] ^= 0x10;
+        assert!(read(None, &corrupt, SegmentEnd::MayBeTorn).is_err(), "byte {at}");
     }
 }
 

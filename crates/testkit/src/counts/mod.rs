@@ -13,7 +13,7 @@ use raftsman_types::{LeaderEpoch, WallTime};
 use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::{ClusterOptions, PATIENCE, ProcessCluster, execute, repository, wait_until};
+use crate::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, execute, repository, wait_until};
 
 /// Sums over all nodes.
 #[derive(Debug, Clone, Copy)]
@@ -86,7 +86,7 @@ impl CountedCluster {
             runtime.block_on(Connection::open(&address.ip().to_string(), address.port(), &ClientOptions::default()));
         let (connection, payload_bytes) = (opened.expect("a connection"), batch.len() * partitions as usize);
         let topic = CountedTopic { payload_bytes, produce, records, connection, runtime };
-        wait_until("node 1 to lead all partitions", PATIENCE, || topic.produce());
+        wait_until("node 1 to lead all partitions", WAIT_TIMEOUT, || topic.produce());
         topic
     }
 

@@ -49,8 +49,8 @@ pub(super) fn run(listener: &OwnedFd, shared: &DiskState) {
             }
             match decision {
                 CallDecision::Wait => return true,
-                CallDecision::Proceed => answer(listener, call.id, None),
-                CallDecision::Fail(errno) => answer(listener, call.id, Some(errno)),
+                CallDecision::Proceed => respond(listener, call.id, None),
+                CallDecision::Fail(errno) => respond(listener, call.id, Some(errno)),
             }
             false
         });
@@ -82,7 +82,7 @@ fn receive(listener: &OwnedFd) -> Option<InterceptedCall> {
 }
 
 /// Lets a call proceed, or makes it fail.
-fn answer(listener: &OwnedFd, id: u64, error: Option<Errno>) {
+fn respond(listener: &OwnedFd, id: u64, error: Option<Errno>) {
     let (error, flags) = match error {
         Some(errno) => (-errno.raw_os_error(), 0),
         None => (0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),

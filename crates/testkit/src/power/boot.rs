@@ -12,10 +12,10 @@ pub struct Boot {
 }
 
 impl Boot {
-    /// A boot with a new id, which is written to a file in `folder`.
-    pub fn new(folder: &Path) -> Boot {
+    /// A boot with a new id, which is written to a file in `directory`.
+    pub fn new(directory: &Path) -> Boot {
         let id = std::fs::read_to_string("/proc/sys/kernel/random/uuid").expect("the kernel draws ids");
-        let id_file = folder.join(format!("boot-{}", id.trim()));
+        let id_file = directory.join(format!("boot-{}", id.trim()));
         std::fs::write(&id_file, id).expect("the boot id can be written");
         Boot { id_file }
     }

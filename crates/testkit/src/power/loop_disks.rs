@@ -13,19 +13,20 @@ pub struct LoopDisks {
     mounts: PathBuf,
     images: PathBuf,
     // Removed on drop, after the disks are unmounted.
-    _folder: TempDir,
+    _directory: TempDir,
 }
 
 impl LoopDisks {
     /// Creates and mounts the folder, without any disks.
     pub fn new() -> LoopDisks {
-        let folder = tempfile::Builder::new().prefix("raftsman-disks-").tempdir().expect("a temporary folder is made");
-        let (mounts, images) = (folder.path().join("mounts"), folder.path().join("images"));
+        let directory =
+            tempfile::Builder::new().prefix("raftsman-disks-").tempdir().expect("a temporary folder is made");
+        let (mounts, images) = (directory.path().join("mounts"), directory.path().join("images"));
         std::fs::create_dir(&mounts).expect("a folder can be made");
         std::fs::create_dir(&images).expect("a folder can be made");
         run(Command::new("mount").args(["-t", "tmpfs", "-o", "size=1m", "disks"]).arg(&mounts));
         run(Command::new("mount").arg("--make-shared").arg(&mounts));
-        LoopDisks { mounts, images, _folder: folder }
+        LoopDisks { mounts, images, _directory: directory }
     }
 
     /// Creates and mounts an empty disk.

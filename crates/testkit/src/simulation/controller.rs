@@ -19,7 +19,7 @@ use super::raft::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 
 pub(crate) const CLUSTER_ID: &str = "simulated";
 /// How many applied entries are kept for watchers that are a little behind.
-const TAIL_MAX: usize = 200;
+const MAX_TAIL: usize = 200;
 /// A controller steps aside when its store has not answered for this long. It is twice the longest
 /// election timeout, as in the product.
 const STORE_SILENCE: Duration = Duration::from_millis(800);
@@ -160,7 +160,7 @@ impl ControllerProcess {
                 if let Some(connection) = open {
                     self.probes.remove(&connection);
                     env.close(connection, self.me());
-                    self.probed(probe, ProbeResult::Unanswered, env);
+                    self.probed(probe, ProbeResult::NoResponse, env);
                 }
             }
             _ => {}
@@ -174,12 +174,12 @@ impl ControllerProcess {
             EndEvent::Connected => {
                 if let Some(probe) = self.probes.remove(&connection) {
                     env.close(connection, self.me());
-                    self.probed(probe, ProbeResult::Answered, env);
+                    self.probed(probe, ProbeResult::Responded, env);
                 }
             }
-            EndEvent::NotConnected { refused } => {
+            EndEvent::NotConnected { rejected } => {
                 if let Some(probe) = self.probes.remove(&connection) {
-                    let result = if refused { ProbeResult::Refused } else { ProbeResult::Unanswered };
+                    let result = if rejected { ProbeResult::Rejected } else { ProbeResult::NoResponse };
                     self.probed(probe, result, env);
                 }
             }
@@ -241,10 +241,10 @@ impl ControllerProcess {
             }
             Effect::Reply { id, reply, .. } => {
                 if let Some(connection) = self.asks.remove(&id) {
-                    env.send(connection, self.me(), Frame::Answer(reply));
+                    env.send(connection, self.me(), Frame::Reply(reply));
                 }
             }
-            Effect::AnswerHeartbeat { stream, reply } => {
+            Effect::RespondToHeartbeat { stream, reply } => {
                 if let Some(connection) = self.streams.get(&stream) {
                     env.send(*connection, self.me(), Frame::HeartbeatReply(reply));
                 }
@@ -331,7 +331,7 @@ impl ControllerProcess {
     fn applied(&mut self, entry: Arc<MetadataEntry>, image: MetadataImage, env: &mut Environment) {
         env.trace.note(env.now(), "applied", &[self.setup.node.into(), image.version as i64]);
         self.feed.tail.push_back((image.version, entry));
-        if self.feed.tail.len() > TAIL_MAX {
+        if self.feed.tail.len() > MAX_TAIL {
             self.feed.tail.pop_front();
         }
         self.feed.image = image.clone();

@@ -69,7 +69,7 @@ impl<L: Leader> Round<'_, L> {
             self.mark_incomplete().await?;
             start = self.local.start;
         }
-        if copied != Err(CopyError::Superseded) && !self.copier.is_damaged {
+        if copied != Err(CopyError::Superseded) && !self.copier.is_corrupt {
             self.expire_pieces(start).await?;
         }
         copied
@@ -104,7 +104,7 @@ impl<L: Leader> Round<'_, L> {
 
     /// Whether the backup is damaged, or has records that the log has lost or compaction has removed.
     pub(super) async fn needs_replacement(&mut self) -> Result<bool, CopyError> {
-        if self.copier.replacement.is_some() || self.copier.is_damaged || !self.local.continues_remote {
+        if self.copier.replacement.is_some() || self.copier.is_corrupt || !self.local.continues_remote {
             return Ok(true);
         }
         let LocalLog { start, bytes, compacted_upto, policy, .. } = self.local;

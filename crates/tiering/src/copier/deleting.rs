@@ -124,7 +124,7 @@ impl<L: Leader> Round<'_, L> {
     /// A successor of the committed manifest without pieces. If that manifest may be lost, the
     /// folder's objects are retired instead, because earlier backups still refer to them.
     pub(super) async fn retire_everything(&mut self) -> Result<Manifest, CopyError> {
-        let retired = if self.copier.is_damaged {
+        let retired = if self.copier.is_corrupt {
             let objects = self.removable(self.list_objects().await?);
             let objects = objects.into_iter().filter(|object| !lacks_writer_id(object));
             objects.map(|object| Retired::new(object, false, self.retirement_time())).collect()
@@ -138,7 +138,7 @@ impl<L: Leader> Round<'_, L> {
 
     /// The objects in the folder that any leader has written.
     pub(super) async fn list_objects(&self) -> Result<BTreeSet<String>, CopyError> {
-        let (keys, prefix) = (self.leader.bucket().list(self.copier.folder.path()).await?, self.key(""));
+        let (keys, prefix) = (self.leader.bucket().list(self.copier.prefix.path()).await?, self.key(""));
         let objects = keys.iter().filter_map(|key| key.strip_prefix(&prefix));
         Ok(objects.filter(|object| epoch_in(object).is_some()).map(str::to_owned).collect())
     }

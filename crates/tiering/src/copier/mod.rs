@@ -23,13 +23,13 @@ pub use self::leader::{Batches, CopyError, Leader, LocalLog};
 use crate::manifest::{Manifest, manifest_object, new_name};
 use crate::object::load_manifest;
 use crate::policy::Span;
-use crate::{BucketError, Folder, StoredLog};
+use crate::{BucketError, ObjectPrefix, StoredLog};
 
 /// What the leader of one partition remembers between rounds, for one leader epoch. Its size depends
 /// on the log's only while a backup is being replaced.
 #[derive(Debug)]
 pub struct Copier {
-    folder: Folder,
+    prefix: ObjectPrefix,
     leader_epoch: LeaderEpoch,
     digest: Option<Digest>,
     /// Objects that were retired until this time have been deleted.
@@ -48,7 +48,7 @@ pub struct Copier {
     /// The committed manifest, and the metadata version at which this copier first read it.
     first_read: Option<(Option<Arc<str>>, u64)>,
     /// The committed manifest, or an object that it lists, is lost or damaged.
-    is_damaged: bool,
+    is_corrupt: bool,
     /// Whether the folder has been searched for a manifest that is newer than the metadata.
     has_searched: bool,
 }
@@ -82,9 +82,9 @@ struct Round<'a, L> {
 }
 
 impl Copier {
-    pub fn new(folder: Folder, leader_epoch: LeaderEpoch, now: WallTime) -> Copier {
+    pub fn new(prefix: ObjectPrefix, leader_epoch: LeaderEpoch, now: WallTime) -> Copier {
         Copier {
-            folder,
+            prefix,
             leader_epoch,
             digest: None,
             deleted_through_ms: i64::MIN,
@@ -96,7 +96,7 @@ impl Copier {
             last_swap: None,
             expired: None,
             first_read: None,
-            is_damaged: false,
+            is_corrupt: false,
             has_searched: false,
         }
     }
@@ -122,10 +122,10 @@ impl Copier {
         if outcome.is_err() {
             self.backup = None;
         }
-        if let Err(CopyError::Bucket(BucketError::NotFound(_) | BucketError::Damaged { .. })) = outcome
-            && !self.is_damaged
+        if let Err(CopyError::Bucket(BucketError::NotFound(_) | BucketError::Corrupt { .. })) = outcome
+            && !self.is_corrupt
         {
-            (self.is_damaged, self.has_searched, self.backed_up) = (true, false, None);
+            (self.is_corrupt, self.has_searched, self.backed_up) = (true, false, None);
         }
         leader.pause_compaction(self.replacement.is_some() && outcome.is_ok());
         outcome
@@ -155,7 +155,7 @@ impl<L: Leader> Round<'_, L> {
             _ => {}
         }
         let changed = match (self.log.usage, usage) {
-            (Tiered, _) if self.copier.is_damaged && self.log.start >= self.log.end => self.clear(self.log.start).await,
+            (Tiered, _) if self.copier.is_corrupt && self.log.start >= self.log.end => self.clear(self.log.start).await,
             (Tiered, _) => self.expire_and_copy().await,
             (_, Tiered) if self.needs_replacement().await? => self.replace().await,
             (_, Tiered) => return self.change_usage(Tiered).await,
@@ -164,7 +164,7 @@ impl<L: Leader> Round<'_, L> {
             _ if self.leader.backups().await?.oldest_version.is_some() => {
                 self.mark_incomplete().await.map(|()| Progress::Done)
             }
-            _ if self.copier.is_damaged || self.digest().await?.oldest.is_some() => self.clear(self.local.start).await,
+            _ if self.copier.is_corrupt || self.digest().await?.oldest.is_some() => self.clear(self.local.start).await,
             _ => return self.dissolve().await,
         };
         match changed {
@@ -206,7 +206,7 @@ impl<L: Leader> Round<'_, L> {
 
     /// Retires all pieces, and leaves an empty remote log at this offset.
     async fn clear(&mut self, start: Offset) -> Result<Progress, CopyError> {
-        if !self.copier.is_damaged {
+        if !self.copier.is_corrupt {
             // This step also works if the bucket is full.
             self.expire_pieces(self.log.start).await?;
         }
@@ -231,7 +231,7 @@ impl<L: Leader> Round<'_, L> {
     }
 
     async fn download(&mut self) -> Result<Progress, CopyError> {
-        let stored = StoredLog::open(self.leader.bucket(), self.copier.folder.clone(), &self.log).await?;
+        let stored = StoredLog::open(self.leader.bucket(), self.copier.prefix.clone(), &self.log).await?;
         self.leader.begin_download(self.log.start).await?;
         for piece in stored.pieces() {
             let _turn = self.leader.turn().await?;
@@ -306,7 +306,7 @@ impl<L: Leader> Round<'_, L> {
             next.max_timestamp = if is_incomplete(&log) { INCOMPLETE } else { next.max_timestamp.min(INCOMPLETE - 1) };
         }
         self.commit(next).await?;
-        (self.copier.is_damaged, self.copier.expired) = (false, None);
+        (self.copier.is_corrupt, self.copier.expired) = (false, None);
         self.manifest = Some(manifest);
         Ok(())
     }
@@ -350,6 +350,6 @@ impl<L: Leader> Round<'_, L> {
     }
 
     fn key(&self, object: &str) -> String {
-        self.copier.folder.key(object)
+        self.copier.prefix.key(object)
     }
 }

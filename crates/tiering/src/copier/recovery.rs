@@ -16,11 +16,11 @@ impl<L: Leader> Round<'_, L> {
     /// the local log. Returns whether there was one.
     pub(super) async fn recover(&mut self) -> Result<bool, CopyError> {
         let has_gap = self.log.next_offset() < self.local.start;
-        if self.copier.has_searched || !(has_gap || self.copier.is_damaged) {
+        if self.copier.has_searched || !(has_gap || self.copier.is_corrupt) {
             return Ok(false);
         }
         let objects = self.list_objects().await?;
-        let ends = self.log.next_offset() + Offset::from(!self.copier.is_damaged)..=self.local.end;
+        let ends = self.log.next_offset() + Offset::from(!self.copier.is_corrupt)..=self.local.end;
         let names = objects.iter().filter_map(|object| Some((offset_in(object)?, object.strip_suffix(".manifest")?)));
         let mut names: Vec<(Offset, &str)> =
             names.filter(|(end, name)| ends.contains(end) && self.log.manifest.as_deref() != Some(name)).collect();
@@ -29,11 +29,11 @@ impl<L: Leader> Round<'_, L> {
             match self.recoverable_log(name, end, &objects).await {
                 Ok(Some(log)) if self.local.policy.is_tiered => {
                     self.commit(log).await?;
-                    (self.copier.is_damaged, self.copier.has_searched) = (false, true);
+                    (self.copier.is_corrupt, self.copier.has_searched) = (false, true);
                     return Ok(true);
                 }
                 Ok(Some(_)) => return Err(CopyError::UnknownTieredRecords(self.key(""))),
-                Ok(None) | Err(BucketError::NotFound(_) | BucketError::Damaged { .. }) => {}
+                Ok(None) | Err(BucketError::NotFound(_) | BucketError::Corrupt { .. }) => {}
                 Err(error) => return Err(error.into()),
             }
         }
@@ -57,7 +57,7 @@ impl<L: Leader> Round<'_, L> {
             return Ok(None);
         }
         let log = manifest.summary(name, RemoteLog { usage: RemoteLogUse::Tiered, start, end, ..self.log.clone() });
-        let stored = StoredLog::open(self.leader.bucket(), self.copier.folder.clone(), &log).await?;
+        let stored = StoredLog::open(self.leader.bucket(), self.copier.prefix.clone(), &log).await?;
         Ok(stored.objects().iter().all(|(object, _)| objects.contains(object)).then_some(log))
     }
 }

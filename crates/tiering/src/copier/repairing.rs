@@ -7,7 +7,7 @@ use raftsman_types::{Offset, WallTime};
 
 use super::{Copier, CopyError, Leader, Round};
 use crate::manifest::{Manifest, Piece, Retired, lacks_writer_id, offset_in};
-use crate::object::{damaged, load_index, load_page};
+use crate::object::{corrupt, load_index, load_page};
 use crate::piece::{Description, describe};
 use crate::repair::{is_abort_marker, unless_outage};
 use crate::stored_log::check_piece;
@@ -67,7 +67,7 @@ impl Copier {
 impl<L: Leader> Round<'_, L> {
     /// Restored metadata may name a deleted manifest. Returns whether a successor was committed.
     async fn recover_manifest(&mut self) -> Result<bool, CopyError> {
-        self.copier.is_damaged = true;
+        self.copier.is_corrupt = true;
         self.copier.has_searched = false;
         self.recover().await
     }
@@ -181,7 +181,7 @@ impl<L: Leader> Round<'_, L> {
         let index = load_index(self.leader.bucket(), self.key(&described.piece.index_object())).await?;
         let key = self.key(&described.piece.log_object());
         let bytes = self.leader.bucket().get(&key, None).await?;
-        check_piece(&described.piece, &index, &bytes, start).map_err(damaged(key))?;
+        check_piece(&described.piece, &index, &bytes, start).map_err(corrupt(key))?;
         Ok(described)
     }
 }

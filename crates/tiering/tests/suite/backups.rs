@@ -67,7 +67,7 @@ fn compacted_records_leave_the_bucket_when_the_topic_stops_being_compacted() {
 }
 
 #[test]
-fn a_damaged_backup_is_replaced_and_never_emptied() {
+fn a_corrupt_backup_is_replaced_and_never_emptied() {
     for suffix in [".manifest", ".log"] {
         let (leader, _) = backed_up(|_| ());
         let (before, mut copier) = (leader.remote(), leader.copier(2));
@@ -137,10 +137,10 @@ fn erased_values_leave_the_backup_of_a_large_log_after_the_delay() {
 }
 
 #[test]
-fn refused_deletions_do_not_hold_up_a_backlog() {
+fn rejected_deletions_do_not_hold_up_a_backlog() {
     let (leader, mut copier) = backed_up(|_| ());
     leader.after(&mut copier, |state| state.end = 4).unwrap();
-    leader.after(&mut copier, |state| (state.end, state.refuses_deletes) = (40, true)).unwrap_err();
+    leader.after(&mut copier, |state| (state.end, state.rejects_deletes) = (40, true)).unwrap_err();
     assert_eq!(leader.remote().end, 40);
 }
 

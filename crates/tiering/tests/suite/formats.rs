@@ -1,6 +1,6 @@
 use raftsman_tiering::{Bucket, BucketError, Manifest, StoredLog};
 
-use crate::leader::{ListLeader, at_once, folder};
+use crate::leader::{ListLeader, at_once, prefix};
 
 fn one_piece() -> ListLeader {
     let leader = ListLeader::default();
@@ -13,7 +13,7 @@ fn one_piece() -> ListLeader {
 fn every_flipped_bit_and_every_cut_is_noticed() {
     let leader = one_piece();
     let read = || {
-        let stored = at_once(StoredLog::open(&leader.bucket, folder(), &leader.remote()))?;
+        let stored = at_once(StoredLog::open(&leader.bucket, prefix(), &leader.remote()))?;
         at_once(stored.verify(None, async |_| ()))?;
         at_once(stored.read(&stored.pieces()[0])).map(|content| content.batches.len())
     };
@@ -23,11 +23,11 @@ fn every_flipped_bit_and_every_cut_is_noticed() {
             bytes[bit / 8] ^= 1 << (bit % 8);
             bytes
         });
-        for damaged in flipped.chain((0..object.len()).map(|length| object[..length].to_vec())) {
-            at_once(leader.bucket.put(&key, vec![damaged.clone().into()])).unwrap();
+        for corrupt in flipped.chain((0..object.len()).map(|length| object[..length].to_vec())) {
+            at_once(leader.bucket.put(&key, vec![corrupt.clone().into()])).unwrap();
             assert!(
-                matches!(read(), Err(BucketError::Damaged { key: named, .. }) if named == key),
-                "{key}: {damaged:?}"
+                matches!(read(), Err(BucketError::Corrupt { key: named, .. }) if named == key),
+                "{key}: {corrupt:?}"
             );
         }
         at_once(leader.bucket.put(&key, vec![object])).unwrap();

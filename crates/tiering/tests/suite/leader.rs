@@ -9,8 +9,8 @@ use raftsman_metadata::{RemoteLog, RemoteLogChange};
 use raftsman_records::{BatchBuilder, Compression, split_batches};
 use raftsman_tiering::sim::MemoryBucket;
 use raftsman_tiering::{
-    Address, Batches, Bucket, BucketError, BucketFuture, Copier, CopyError, CopyLag, Folder, Leader, ListedBackups,
-    LocalLog, Object, Policy, Progress, Reader, RemoteReadError, Span, StoredLog,
+    Address, Batches, Bucket, BucketError, BucketFuture, Copier, CopyError, CopyLag, Leader, ListedBackups, LocalLog,
+    Object, ObjectPrefix, Policy, Progress, Reader, RemoteReadError, Span, StoredLog,
 };
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicId, TopicIdPartition, WallTime};
 
@@ -37,7 +37,7 @@ pub struct State {
     pub is_paused: bool,
     /// Whether the bucket refuses writes.
     pub is_full: bool,
-    pub refuses_deletes: bool,
+    pub rejects_deletes: bool,
     pub bytes: u64,
     pub compacted_upto: Offset,
     /// Runs during the next write to the bucket.
@@ -52,8 +52,8 @@ pub struct State {
     names: u64,
 }
 
-pub fn folder() -> Folder {
-    Folder::new("cluster", TopicIdPartition { topic_id: TopicId::default(), partition: 0 })
+pub fn prefix() -> ObjectPrefix {
+    ObjectPrefix::new("cluster", TopicIdPartition { topic_id: TopicId::default(), partition: 0 })
 }
 
 /// Nothing here ever waits.
@@ -63,7 +63,7 @@ pub fn at_once<T>(future: impl Future<Output = T>) -> T {
 
 impl ListLeader {
     pub fn copier(&self, epoch: i32) -> Copier {
-        Copier::new(folder(), LeaderEpoch(epoch), self.now())
+        Copier::new(prefix(), LeaderEpoch(epoch), self.now())
     }
 
     pub fn run(&self, copier: &mut Copier) {
@@ -80,7 +80,7 @@ impl ListLeader {
 
     /// The offsets that a restore of a remote log gets.
     pub fn offsets(&self, log: &RemoteLog) -> Result<Vec<Offset>, BucketError> {
-        let (stored, mut offsets) = (at_once(StoredLog::open(&self.bucket, folder(), log))?, Vec::new());
+        let (stored, mut offsets) = (at_once(StoredLog::open(&self.bucket, prefix(), log))?, Vec::new());
         for piece in stored.pieces() {
             let batches = split_batches(at_once(stored.read(piece))?.batches, false);
             offsets.extend(batches.flatten().map(|batch| batch.base_offset()));
@@ -104,7 +104,7 @@ impl ListLeader {
             let Err(RemoteReadError::Missing(address)) = result else {
                 return (result.expect("records"), loaded.len());
             };
-            let object = at_once(address.load(&self.bucket, &folder())).expect("an object");
+            let object = at_once(address.load(&self.bucket, &prefix())).expect("an object");
             loaded.insert(address, object);
         }
     }
@@ -127,14 +127,14 @@ impl Bucket for ListLeader {
     }
 
     fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()> {
-        match self.state.lock().refuses_deletes {
+        match self.state.lock().rejects_deletes {
             true => Box::pin(async { Err(BucketError::Failed("access is denied".to_owned())) }),
             false => self.bucket.delete(keys),
         }
     }
 
-    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
-        self.bucket.list(folder)
+    fn list<'a>(&'a self, prefix: &'a str) -> BucketFuture<'a, Vec<String>> {
+        self.bucket.list(prefix)
     }
 }
 

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use raftsman_tiering::{Bucket, RemoteReadError, StoredLog};
 
-use crate::leader::{DELAY_MS, ListLeader, at_once, folder};
+use crate::leader::{DELAY_MS, ListLeader, at_once, prefix};
 
 const PIECES: i64 = 1000;
 
@@ -20,8 +20,8 @@ fn keys(leader: &ListLeader) -> BTreeSet<String> {
 }
 
 fn named(leader: &ListLeader, log: &raftsman_metadata::RemoteLog) -> BTreeSet<String> {
-    let stored = at_once(StoredLog::open(&leader.bucket, folder(), log)).expect("the manifests are there");
-    stored.objects().iter().map(|(name, _)| folder().key(name)).collect()
+    let stored = at_once(StoredLog::open(&leader.bucket, prefix(), log)).expect("the manifests are there");
+    stored.objects().iter().map(|(name, _)| prefix().key(name)).collect()
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn a_read_loads_four_objects_at_most_and_the_manifest_stays_small() {
         assert_eq!((found.unwrap().0, loaded <= 4), (offset, true), "{loaded} objects");
     }
     assert_eq!(leader.read_remote(|reader| reader.largest_timestamp()), (PIECES - 1, 1));
-    let manifest = folder().key(&format!("{}.manifest", leader.remote().manifest.unwrap()));
+    let manifest = prefix().key(&format!("{}.manifest", leader.remote().manifest.unwrap()));
     assert!(leader.bucket.objects()[&manifest].len() < 24_000);
 }
 
@@ -98,8 +98,8 @@ fn manifests_that_wait_for_their_deletion_do_not_all_list_each_other() {
 fn only_orphans_of_this_epoch_and_earlier_ones_are_deleted() {
     let leader = long_log();
     let mut copier = leader.copier(2);
-    let others = ["00000000000000000005-3-1.log", "notes.txt", "5-1-1/nested.log"].map(|name| folder().key(name));
-    let orphans = ["00000000000000000005-1-x.log", "00000000000000000005-2-x.manifest"].map(|name| folder().key(name));
+    let others = ["00000000000000000005-3-1.log", "notes.txt", "5-1-1/nested.log"].map(|name| prefix().key(name));
+    let orphans = ["00000000000000000005-1-x.log", "00000000000000000005-2-x.manifest"].map(|name| prefix().key(name));
     for key in others.iter().chain(&orphans) {
         at_once(leader.bucket.put(key, Vec::new())).unwrap();
     }

@@ -3,7 +3,7 @@
 use raftsman_metadata::RemoteLog;
 use raftsman_tiering::{Bucket, Copier, CopyError};
 
-use crate::leader::{DELAY_MS, ListLeader, at_once, folder};
+use crate::leader::{DELAY_MS, ListLeader, at_once, prefix};
 
 /// Four records that only the bucket has, and the remote log after the first two.
 fn tiered() -> (ListLeader, Copier, RemoteLog) {
@@ -36,9 +36,9 @@ fn old_metadata_catches_up_with_the_bucket() {
 fn metadata_from_before_tiering_keeps_the_records_until_tiering_is_enabled_again() {
     let (leader, ..) = tiered();
     let mut copier = leader.copier(2);
-    let refused =
+    let rejected =
         leader.after(&mut copier, |state| (state.remote, state.is_untiered, state.has_backups) = (None, true, true));
-    assert!(matches!(refused, Err(CopyError::UnknownTieredRecords(_))));
+    assert!(matches!(rejected, Err(CopyError::UnknownTieredRecords(_))));
     leader.after(&mut copier, |state| state.is_untiered = false).unwrap();
     assert_eq!(leader.offsets(&leader.remote()).unwrap(), [0, 1, 2, 3]);
 }
@@ -93,7 +93,7 @@ fn retention_is_reported_and_objects_stay_while_deletion_is_suspended() {
 #[test]
 fn an_unknown_object_without_a_writer_id_is_kept() {
     let (leader, _, _) = tiered();
-    let keys = ["3-1-7-1-9.manifest", "3-1-7-1-9-42.manifest"].map(|name| folder().key(name));
+    let keys = ["3-1-7-1-9.manifest", "3-1-7-1-9-42.manifest"].map(|name| prefix().key(name));
     keys.iter().for_each(|key| at_once(leader.put(key, Vec::new())).unwrap());
     leader.after(&mut leader.copier(2), |_| ()).unwrap();
     assert_eq!(keys.map(|key| leader.keys(".manifest").contains(&key)), [true, false]);

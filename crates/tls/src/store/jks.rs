@@ -29,8 +29,8 @@ pub(super) fn keys(bytes: &[u8], store: Password<'_>, key: Password<'_>) -> Resu
     let mut keys = Vec::new();
     for entry in entries {
         let Some(encrypted) = entry.encrypted_key else { continue };
-        let refused = || key.refused(&format!("the key {}", String::from_utf8_lossy(entry.alias)));
-        let plain = decrypt(encrypted, key.text.unwrap_or_default()).ok_or_else(refused)?;
+        let rejected = || key.rejected(&format!("the key {}", String::from_utf8_lossy(entry.alias)));
+        let plain = decrypt(encrypted, key.text.unwrap_or_default()).ok_or_else(rejected)?;
         let certificates = entry.chain.iter().map(|der| der.to_vec().into()).collect();
         keys.push(KeyEntry { key: PrivateKeyDer::Pkcs8(plain.into()), certificates });
     }
@@ -38,13 +38,13 @@ pub(super) fn keys(bytes: &[u8], store: Password<'_>, key: Password<'_>) -> Resu
 }
 
 fn open<'a>(bytes: &'a [u8], password: Password<'_>) -> Result<Vec<Entry<'a>>, TlsError> {
-    let damaged = || TlsError::new("the JKS file is incomplete or corrupt; copy it again");
+    let corrupt = || TlsError::new("the JKS file is incomplete or corrupt; copy it again");
     let mut reader = Reader(bytes);
-    let entries = reader.entries().ok_or_else(damaged)?;
+    let entries = reader.entries().ok_or_else(corrupt)?;
     let contents = &bytes[..bytes.len() - reader.0.len()];
-    let digest = reader.take(SHA1_OUTPUT_LEN).ok_or_else(damaged)?;
+    let digest = reader.take(SHA1_OUTPUT_LEN).ok_or_else(corrupt)?;
     match password.text {
-        Some(text) if sha1(text, &[DIGEST_INFIX, contents]).as_ref() != digest => Err(password.refused("the store")),
+        Some(text) if sha1(text, &[DIGEST_INFIX, contents]).as_ref() != digest => Err(password.rejected("the store")),
         _ => Ok(entries),
     }
 }

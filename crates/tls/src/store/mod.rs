@@ -32,7 +32,7 @@ struct Password<'a> {
 
 impl Password<'_> {
     /// The error for a password that did not open `what`.
-    fn refused(self, what: &str) -> TlsError {
+    fn rejected(self, what: &str) -> TlsError {
         let setting = self.setting;
         TlsError::new(match self.text {
             Some(_) => format!("the password is wrong, or {what} is corrupt; check {setting}"),
@@ -75,15 +75,16 @@ fn format(bytes: &[u8]) -> Result<Format, TlsError> {
 pub(crate) fn read(store: &StoreSettings) -> Result<Vec<u8>, TlsError> {
     let bytes = match &store.source {
         Source::Text(text) => Ok(text.0.clone().into_bytes()),
-        Source::File(path) if store.setting == KEYSTORE_LOCATION && path.is_dir() => read_folder(path),
+        Source::File(path) if store.setting == KEYSTORE_LOCATION && path.is_dir() => read_directory(path),
         Source::File(path) => read_file(path),
     };
     bytes.map_err(|error| error.about(store))
 }
 
 /// Reads a key and its chain from the two files of a TLS Secret of Kubernetes.
-fn read_folder(folder: &Path) -> Result<Vec<u8>, TlsError> {
-    let part = |name| read_file(&folder.join(name)).map_err(|error| error.about(format!("{name} in this directory")));
+fn read_directory(directory: &Path) -> Result<Vec<u8>, TlsError> {
+    let part =
+        |name| read_file(&directory.join(name)).map_err(|error| error.about(format!("{name} in this directory")));
     Ok([part("tls.key")?, part("tls.crt")?].join(&b'\n'))
 }
 

@@ -39,9 +39,9 @@ pub(super) fn decrypt_key(encrypted: &[u8], password: Password<'_>) -> Result<Pr
     let list_of = |item: &[u8]| typed(DATA, &wrap(OCTET_STRING, &[&wrap(SEQUENCE, &[item])]));
     let store = wrap(SEQUENCE, &[&wrap(INTEGER, &[&[3]]), &list_of(&list_of(&typed(ENCRYPTED_KEY_BAG, encrypted)))]);
     match Pkcs12Archive::from_pkcs12(&store, password.text.unwrap_or_default()) {
-        Ok(archive) => archive.keys.first().map(private_key).ok_or_else(|| password.refused("the key")),
+        Ok(archive) => archive.keys.first().map(private_key).ok_or_else(|| password.rejected("the key")),
         Err(Error::UnsupportedEncryptionScheme | Error::InvalidParameters | Error::DerError(_)) => Err(outdated_key()),
-        Err(_) => Err(password.refused("the key")),
+        Err(_) => Err(password.rejected("the key")),
     }
 }
 
@@ -51,9 +51,9 @@ pub(super) fn outdated_key() -> TlsError {
 
 fn open(bytes: &[u8], password: Password<'_>) -> Result<Pkcs12Archive, TlsError> {
     Pkcs12Archive::from_pkcs12(bytes, password.text.unwrap_or_default()).map_err(|error| match error {
-        Error::MacError(_) => password.refused("the store"),
+        Error::MacError(_) => password.rejected("the store"),
         Error::Pkcs5Error(_) | Error::UnpadError | Error::InvalidPrivateKey => {
-            password.refused("an entry, which must have the store's password,")
+            password.rejected("an entry, which must have the store's password,")
         }
         _ => TlsError::new(format!(
             "the PKCS#12 file is incomplete or of an unsupported kind ({error}); copy it again, or rewrite it with \

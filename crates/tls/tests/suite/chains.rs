@@ -40,7 +40,7 @@ fn what_java_accepts_is_accepted() {
 }
 
 #[test]
-fn foreign_and_expired_certificates_are_refused() {
+fn foreign_and_expired_certificates_are_rejected() {
     for (name, trusted, part) in [
         ("rsa.pem", "self-signed.pem", "CN=rsa is issued by CN=ca, which is not a trusted CA"),
         ("self-signed.pem", "ca.crt", "is self-signed and not trusted"),

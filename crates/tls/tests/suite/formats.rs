@@ -1,6 +1,6 @@
 use std::fs;
 
-use raftsman_tls::{Authority, ClientTls, ServerTls, days_from_now};
+use raftsman_tls::{CertificateAuthority, ClientTls, ServerTls, days_from_now};
 
 use crate::rig::*;
 
@@ -29,9 +29,9 @@ fn every_format_of_keystore_serves_both_sides() {
 }
 
 #[test]
-fn a_keystore_may_be_the_folder_of_a_kubernetes_secret() {
+fn a_keystore_may_be_the_directory_of_a_kubernetes_secret() {
     let secret = tempfile::tempdir().unwrap();
-    let authority = Authority::create("ca", days_from_now(1)).unwrap();
+    let authority = CertificateAuthority::create("ca", days_from_now(1)).unwrap();
     let renew = || {
         let issued = authority.issue("node", &["localhost"], days_from_now(1)).unwrap();
         fs::write(secret.path().join("tls.key"), issued.key_pem.trim_end()).unwrap();

@@ -2,7 +2,7 @@ use std::fs;
 use std::ops::Range;
 use std::time::{Duration, SystemTime};
 
-use raftsman_tls::{Authority, ClientTls, ServerTls, TlsSettings, days_from_now};
+use raftsman_tls::{CertificateAuthority, ClientTls, ServerTls, TlsSettings, days_from_now};
 use tempfile::NamedTempFile;
 
 use crate::rig::*;
@@ -11,23 +11,24 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// A listener whose keystore is a file that the test rewrites.
 struct Listener {
-    authority: Authority,
+    authority: CertificateAuthority,
     file: NamedTempFile,
     tls: ServerTls,
 }
 
-fn pem(authority: &Authority, name: &str, hosts: &[&str], valid: Range<SystemTime>) -> String {
+fn pem(authority: &CertificateAuthority, name: &str, hosts: &[&str], valid: Range<SystemTime>) -> String {
     let issued = authority.issue(name, hosts, valid).unwrap();
     issued.key_pem + &issued.certificate_pem
 }
 
-fn trusting(authority: &Authority) -> ClientTls {
+fn trusting(authority: &CertificateAuthority) -> ClientTls {
     client(&[&format!("truststore.certificates={}", authority.certificate_pem())])
 }
 
 impl Listener {
     fn start() -> Listener {
-        let (authority, file) = (Authority::create("test", days_from_now(999)).unwrap(), NamedTempFile::new().unwrap());
+        let (authority, file) =
+            (CertificateAuthority::create("test", days_from_now(999)).unwrap(), NamedTempFile::new().unwrap());
         fs::write(&file, pem(&authority, "node", &["a"], days_from_now(365))).unwrap();
         let tls = server(&[&format!("keystore.location={}", file.path().display())]);
         Listener { authority, file, tls }
@@ -148,9 +149,12 @@ fn warnings_name_a_missing_host_and_the_expiry() {
 fn an_authority_goes_on_from_its_files() {
     let listener = Listener::start();
     let first = &listener.authority;
-    let again = Authority::from_pem(first.certificate_pem(), &first.key_pem()).unwrap();
+    let again = CertificateAuthority::from_pem(first.certificate_pem(), &first.key_pem()).unwrap();
     fs::write(&listener.file, pem(&again, "node", &["a", "::1"], days_from_now(1))).unwrap();
     assert!(listener.tls.reload_if_changed(&listener.settings("")) && listener.serves("[::1]"));
-    let other = Authority::create("test", days_from_now(1)).unwrap();
-    assert_fails(Authority::from_pem(first.certificate_pem(), &other.key_pem()).map(drop), "does not belong");
+    let other = CertificateAuthority::create("test", days_from_now(1)).unwrap();
+    assert_fails(
+        CertificateAuthority::from_pem(first.certificate_pem(), &other.key_pem()).map(drop),
+        "does not belong",
+    );
 }

@@ -19,7 +19,7 @@ fn client_auth_decides_who_needs_a_certificate() {
 }
 
 #[test]
-fn mapping_rules_name_peers_and_refuse_the_rest() {
+fn mapping_rules_name_peers_and_reject_the_rest() {
     let server = server(&[EC, TRUST_CA, "client.auth=required", "principal.mapping.rules=RULE:^CN=(e.)$/$1/U"]);
     assert_eq!(server.own_principal().as_deref(), Some("EC"));
     assert_eq!(connect(&server, &client(&[TRUST_CA, EC]), "localhost"), Ok(Some("EC".into())));
@@ -47,7 +47,7 @@ fn only_the_allowed_versions_and_suites_are_used() {
 }
 
 #[test]
-fn a_setting_that_would_have_no_effect_is_refused() {
+fn a_setting_that_would_have_no_effect_is_rejected() {
     for (line, part) in [
         ("provider=BCJSSE", "ssl.provider=BCJSSE is not supported"),
         ("engine.factory.class=com.example.Engines", "ssl.engine.factory.class"),

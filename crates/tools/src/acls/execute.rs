@@ -72,10 +72,12 @@ pub(super) async fn remove(client: &Client, wanted: &ByPattern, is_forced: bool)
 
 fn confirm(question: &str) -> Result<bool, Failure> {
     say!("Are you sure you want to {question}? (y/n)");
-    let mut answer = String::new();
-    match std::io::stdin().read_line(&mut answer).map_err(Failure::system("cannot read the answer"))? {
-        0 => Err(Failure::Said("there is no answer on standard input, so nothing is removed: add --force".to_owned())),
-        _ => Ok(answer.trim().eq_ignore_ascii_case("y")),
+    let mut response = String::new();
+    match std::io::stdin().read_line(&mut response).map_err(Failure::system("cannot read the answer"))? {
+        0 => {
+            Err(Failure::Message("there is no answer on standard input, so nothing is removed: add --force".to_owned()))
+        }
+        _ => Ok(response.trim().eq_ignore_ascii_case("y")),
     }
 }
 
@@ -125,5 +127,5 @@ pub(super) fn explained(failure: Failure) -> Failure {
         }
         _ => "",
     };
-    Failure::Said(format!("Error while executing ACL command: {failure}{remedy}"))
+    Failure::Message(format!("Error while executing ACL command: {failure}{remedy}"))
 }

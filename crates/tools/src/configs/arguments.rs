@@ -88,42 +88,42 @@ impl ConfigsArguments {
     /// # Errors
     /// Says which flags do not.
     pub fn entities(&self) -> Result<Vec<Entity>, Failure> {
-        let refuse = |words: String| Err(Failure::Usage(words));
+        let reject = |words: String| Err(Failure::Usage(words));
         if self.describe == self.alter {
-            return refuse("Command must include exactly one action: --describe, --alter".to_owned());
+            return reject("Command must include exactly one action: --describe, --alter".to_owned());
         }
         self.connection.servers()?;
         let entities = self.named_entities()?;
         let types: Vec<EntityType> = entities.iter().map(|entity| entity.entity_type).collect();
         let names = || types.iter().map(|one| one.name()).collect::<Vec<_>>().join(",");
         match types.as_slice() {
-            [] => return refuse("At least one entity type must be specified".to_owned()),
+            [] => return reject("At least one entity type must be specified".to_owned()),
             [_] | [EntityType::Users, EntityType::Clients] | [EntityType::Clients, EntityType::Users] => {}
             [one, other, ..] if one == other => {
-                return refuse(format!("Duplicate entity type(s) specified: {}", one.name()));
+                return reject(format!("Duplicate entity type(s) specified: {}", one.name()));
             }
-            _ => return refuse("Only 'users' and 'clients' entity types may be specified together".to_owned()),
+            _ => return reject("Only 'users' and 'clients' entity types may be specified together".to_owned()),
         }
         for entity in &entities {
             let is_broker = matches!(entity.entity_type, EntityType::Brokers | EntityType::BrokerLoggers);
             match entity.name.as_deref() {
                 None | Some("") if self.alter && !entity.entity_type.has_default() => {
-                    return refuse(format!("An entity name must be specified with --alter of {}", names()));
+                    return reject(format!("An entity name must be specified with --alter of {}", names()));
                 }
                 None if self.alter => {
                     let words = "An entity-name or default entity must be specified with --alter of users, clients, \
                                  brokers or ips";
-                    return refuse(words.to_owned());
+                    return reject(words.to_owned());
                 }
                 Some("") if !entity.entity_type.has_default() => {
-                    return refuse(format!("--entity-default must not be specified with --describe of {}", names()));
+                    return reject(format!("--entity-default must not be specified with --describe of {}", names()));
                 }
                 None if entity.entity_type == EntityType::BrokerLoggers => {
-                    return refuse(format!("An entity name must be specified with --describe of {}", names()));
+                    return reject(format!("An entity name must be specified with --describe of {}", names()));
                 }
                 Some(name) if is_broker && !name.is_empty() && name.parse::<i32>().is_err() => {
                     let kind = entity.entity_type.name();
-                    return refuse(format!(
+                    return reject(format!(
                         "The entity name for {kind} must be a valid integer broker id, but it is: {name}"
                     ));
                 }
@@ -180,9 +180,9 @@ impl ConfigsArguments {
     /// # Errors
     /// There are none, or one is malformed.
     pub fn changes(&self, entities: &[Entity]) -> Result<Vec<ConfigChange>, Failure> {
-        let refuse = |words: &str| Err(Failure::Usage(words.to_owned()));
+        let reject = |words: &str| Err(Failure::Usage(words.to_owned()));
         let mut added = match (&self.add_config, &self.add_config_file) {
-            (Some(_), Some(_)) => return refuse("Only one of --add-config or --add-config-file must be specified"),
+            (Some(_), Some(_)) => return reject("Only one of --add-config or --add-config-file must be specified"),
             (Some(text), None) => parse_settings(text)?,
             (None, Some(path)) => {
                 let shown = path.display();
@@ -193,7 +193,7 @@ impl ConfigsArguments {
             (None, None) => Vec::new(),
         };
         if added.is_empty() && self.delete_config.is_empty() {
-            return refuse(
+            return reject(
                 "At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter",
             );
         }

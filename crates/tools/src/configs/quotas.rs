@@ -21,7 +21,7 @@ pub async fn alter(client: &Client, entities: &[Entity], changes: &[ConfigChange
         let set = client.describe_quotas(&filters(entities).await?).await?;
         unset.retain(|key| !set.iter().any(|(_, values)| values.contains_key(*key)));
         if !unset.is_empty() {
-            return Err(Failure::Said(format!("Invalid config(s): {}", unset.join(","))));
+            return Err(Failure::Message(format!("Invalid config(s): {}", unset.join(","))));
         }
     }
     Ok(client.alter_quotas(&entity, &changes).await?)

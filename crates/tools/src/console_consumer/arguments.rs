@@ -64,21 +64,21 @@ impl ConsumerArguments {
     /// # Errors
     /// Says which flags do not.
     pub fn check(&self) -> Result<(), Failure> {
-        let refuse = |words: &str| Err(Failure::Usage(words.to_owned()));
+        let reject = |words: &str| Err(Failure::Usage(words.to_owned()));
         if self.topic.is_some() == self.filter().is_some() {
-            return refuse("Exactly one of the following arguments is required: [topic], [include]");
+            return reject("Exactly one of the following arguments is required: [topic], [include]");
         }
         if self.partition.is_some() && self.topic.is_none() {
-            return refuse("The topic is required when partition is specified.");
+            return reject("The topic is required when partition is specified.");
         }
         if self.offset.is_some() && self.partition.is_none() {
-            return refuse("The partition is required when offset is specified.");
+            return reject("The partition is required when offset is specified.");
         }
         if self.offset.is_some() && self.from_beginning {
-            return refuse("Options from-beginning and offset cannot be specified together.");
+            return reject("Options from-beginning and offset cannot be specified together.");
         }
         if self.partition.is_some() && self.group.is_some() {
-            return refuse("Options group and partition cannot be specified together.");
+            return reject("Options group and partition cannot be specified together.");
         }
         self.start().map(|_| ())
     }

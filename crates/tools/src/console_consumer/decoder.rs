@@ -63,7 +63,7 @@ impl Decoder {
                     let why = error.to_string();
                     (Err(why.clone()), why.len())
                 }
-                Err(error) => return Err(Failure::Said(format!("cannot fetch schema {id}: {error}"))),
+                Err(error) => return Err(Failure::Message(format!("cannot fetch schema {id}: {error}"))),
             };
             self.cached_bytes += bytes + ENTRY_BYTES;
             self.schemas.insert(key, schema);

@@ -77,7 +77,7 @@ impl Formatter {
             (Formatter::Coordinator(..), None) | (Formatter::NoOp, _) => Ok(Vec::new()),
         };
         let ConsumerRecord { topic, partition, offset, .. } = record;
-        formatted.map_err(|why| Failure::Said(format!("cannot print offset {offset} of {topic}-{partition}: {why}")))
+        formatted.map_err(|why| Failure::Message(format!("cannot print offset {offset} of {topic}-{partition}: {why}")))
     }
 }
 
@@ -253,13 +253,13 @@ mod tests {
     }
 
     #[test]
-    fn classes_of_others_are_refused_by_name() {
-        let refused =
+    fn classes_of_others_are_rejected_by_name() {
+        let rejected =
             |class, properties: &[_]| Formatter::new(class, &Properties::of(properties)).err().unwrap().to_string();
-        assert!(refused(Some("my.Formatter"), &[]).contains("my.Formatter"));
-        assert!(refused(Some("my.AvroMessageFormatter"), &[]).contains("my.AvroMessageFormatter"));
-        assert!(refused(Some("AvroMessageFormatter"), &[]).contains("schema.registry.url"));
-        assert!(refused(None, &[("headers.deserializer", "my.Avro")]).contains("headers.deserializer=my.Avro"));
+        assert!(rejected(Some("my.Formatter"), &[]).contains("my.Formatter"));
+        assert!(rejected(Some("my.AvroMessageFormatter"), &[]).contains("my.AvroMessageFormatter"));
+        assert!(rejected(Some("AvroMessageFormatter"), &[]).contains("schema.registry.url"));
+        assert!(rejected(None, &[("headers.deserializer", "my.Avro")]).contains("headers.deserializer=my.Avro"));
     }
 
     #[test]

@@ -58,7 +58,7 @@ pub fn run(arguments: &ConsumerArguments) -> Result<ExitCode, Failure> {
         }
         // Without the reason, silence would look like an empty topic.
         if let (0, [why, ..]) = (printer.count, unreachable(&client).as_slice()) {
-            return Err(Failure::Said(why.clone()));
+            return Err(Failure::Message(why.clone()));
         }
         read?;
         closed?;
@@ -109,7 +109,7 @@ impl Printer<'_> {
                 continue;
             }
             let is_over = last_record.elapsed() >= timeout;
-            if self.count == 0 && (is_over || last_record.elapsed() >= silence::PATIENCE) {
+            if self.count == 0 && (is_over || last_record.elapsed() >= silence::WAIT_TIMEOUT) {
                 self.silence.explain();
             }
             if is_over {
@@ -134,7 +134,7 @@ impl Printer<'_> {
                 Ok(line) => bytes.extend(line),
                 Err(failure) if self.arguments.skip_message_on_error => complain!("WARN {failure}; skipping it"),
                 Err(failure) => {
-                    outcome = Err(Failure::Said(format!("{failure}; --skip-message-on-error skips such records")));
+                    outcome = Err(Failure::Message(format!("{failure}; --skip-message-on-error skips such records")));
                     break;
                 }
             }

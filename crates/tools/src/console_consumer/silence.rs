@@ -12,9 +12,9 @@ use crate::kafka::{ClientProperties, log_offsets};
 use crate::output::complain;
 
 /// How long a consumer waits for a first record before it explains why none comes.
-pub const PATIENCE: Duration = Duration::from_secs(2);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a consumer that ends waits for the reason.
-const LONGEST: Duration = Duration::from_secs(5);
+const MAX_SILENCE: Duration = Duration::from_secs(5);
 
 /// Tells once why a consumer prints nothing although every broker answers.
 pub struct Silence {
@@ -61,7 +61,7 @@ impl Silence {
     pub async fn end(&mut self) {
         if let Some(search) = self.search.take() {
             // The consumer ends in any case.
-            let _ = tokio::time::timeout(LONGEST, search).await;
+            let _ = tokio::time::timeout(MAX_SILENCE, search).await;
         }
     }
 }

@@ -54,7 +54,7 @@ impl Source {
         let (subscription, read) = subscribe(&client, arguments, properties).await?;
         if let (Some(partition), Some((topic, count))) = (arguments.partition, read.first_key_value()) {
             if !(0..*count).contains(&partition) {
-                return Err(Failure::Said(format!(
+                return Err(Failure::Message(format!(
                     "topic {topic} has no partition {partition}, only {count} partitions"
                 )));
             }

@@ -17,7 +17,7 @@ use crate::kafka::{Properties, class_name};
 use crate::schema_registry::{Definition, LATEST, RegistryClient, Stored, part_name, read_schema_file, topic_subject};
 
 /// Properties that would change the records. `PART` stands for `key` and `value`.
-const REFUSED: [&str; 6] = [
+const REJECTED: [&str; 6] = [
     "PART.rule.set",
     "PART.metadata",
     "PART.schema.id.serializer",
@@ -69,7 +69,7 @@ impl Encoder {
             return Ok(None);
         }
         if let Some(text) = &mut record.key {
-            let no_number = || Failure::Said("the key is not a number that key.serializer can write".to_owned());
+            let no_number = || Failure::Message("the key is not a number that key.serializer can write".to_owned());
             *text = match &mut self.key {
                 Keys::Plain(serialize) => serialize(text).ok_or_else(no_number)?.into(),
                 Keys::WithSchema(key) => key.encode(&self.client, text).await?,
@@ -128,8 +128,8 @@ struct PartEncoder {
 impl PartEncoder {
     fn new(format: Format, topic: &Arc<str>, part: Part, properties: &Properties) -> Result<PartEncoder, Failure> {
         let name = part_name(part);
-        let mut refused = REFUSED.iter().map(|key| key.replace("PART", name));
-        if let Some(key) = refused.find(|key| properties.get(key).is_some()) {
+        let mut rejected = REJECTED.iter().map(|key| key.replace("PART", name));
+        if let Some(key) = rejected.find(|key| properties.get(key).is_some()) {
             return Err(Failure::Usage(format!("{key} is not supported, and the records would differ without it")));
         }
         let named = named_schema(format, name, properties)?;
@@ -178,13 +178,14 @@ impl PartEncoder {
             let schema = writable(client, &stored).await?;
             Ok::<_, Failure>(Some((stored.definition, schema)))
         };
-        self.given = given.await.map_err(|why| Failure::Said(format!("{}.schema: {why}", part_name(self.part))))?;
+        self.given = given.await.map_err(|why| Failure::Message(format!("{}.schema: {why}", part_name(self.part))))?;
         Ok(())
     }
 
     async fn encode(&mut self, client: &RegistryClient, text: &[u8]) -> Result<Bytes, Failure> {
         let name = part_name(self.part);
-        let json = str::from_utf8(text).map_err(|error| Failure::Said(format!("the {name} is not UTF-8: {error}")))?;
+        let json =
+            str::from_utf8(text).map_err(|error| Failure::Message(format!("the {name} is not UTF-8: {error}")))?;
         // A schema is registered only when a line fits it.
         let record_name = match &self.given {
             Some((_, schema)) if self.writers.is_empty() || self.strategy != SubjectNameStrategy::TopicName => {
@@ -193,11 +194,11 @@ impl PartEncoder {
             _ => None,
         };
         let subject = Subject::of_record(self.strategy, &self.topic, self.part, || record_name).ok_or_else(|| {
-            Failure::Said(format!("{name}.subject.name.strategy needs a {name}.schema that has a name or a title"))
+            Failure::Message(format!("{name}.subject.name.strategy needs a {name}.schema that has a name or a title"))
         })?;
         if !self.writers.contains_key(&subject) {
             let writer = self.writer(client, &subject).await;
-            let writer = writer.map_err(|why| Failure::Said(format!("no schema to write {subject} with: {why}")))?;
+            let writer = writer.map_err(|why| Failure::Message(format!("no schema to write {subject} with: {why}")))?;
             self.writers.insert(subject.clone(), writer);
         }
         let (id, schema) = &self.writers[&subject];
@@ -219,7 +220,7 @@ impl PartEncoder {
             (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, json),
             _ => schema.encode(json),
         };
-        payload.map_err(|why| Failure::Said(format!("the {} does not fit its schema: {why}", part_name(self.part))))
+        payload.map_err(|why| Failure::Message(format!("the {} does not fit its schema: {why}", part_name(self.part))))
     }
 }
 
@@ -245,7 +246,7 @@ fn named_schema(format: Format, name: &str, properties: &Properties) -> Result<O
 async fn writable(client: &RegistryClient, stored: &Stored) -> Result<Schema, Failure> {
     if stored.has_rules {
         let why = "the schema has rules, such as checks or the encryption of fields, which this tool cannot run";
-        return Err(Failure::Said(why.to_owned()));
+        return Err(Failure::Message(why.to_owned()));
     }
     Ok(stored.definition.parse(&client.imports(&stored.subject, &stored.definition.references).await?)?)
 }
@@ -262,7 +263,7 @@ mod tests {
         let properties = Properties::of(&[&[("schema.registry.url", "http://a")][..], values].concat());
         match Encoder::new(Format::Avro, &"t".into(), has_keys, &properties) {
             Ok(encoder) => format!("{:?} {:?}", encoder.value.choice, properties.unused()),
-            Err(refusal) => refusal.to_string(),
+            Err(rejection) => rejection.to_string(),
         }
     }
 

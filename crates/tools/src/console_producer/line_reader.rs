@@ -117,7 +117,7 @@ impl LineReader {
                 Ok(Some(before))
             }
             None if self.ignore_error => Ok(None),
-            None => Err(Failure::Said(format!(
+            None => Err(Failure::Message(format!(
                 "No {what} found on line number {}: '{}'",
                 self.line_number,
                 String::from_utf8_lossy(line)
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_separators_are_refused() {
+    fn equal_separators_are_rejected() {
         for property in [("headers.delimiter", ","), ("headers.separator", ":")] {
             assert!(LineReader::new(&Properties::of(&[property])).is_err(), "{property:?}");
         }

@@ -34,7 +34,7 @@ pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
     let mut encoder = arguments.schema_format()?.map(encoder).transpose()?;
     reader_properties.warn_of_unused("the line reader");
     let (client_options, options) = properties.producer_options("console-producer")?;
-    properties.refuse_transactions()?;
+    properties.reject_transactions()?;
     properties.warn_of_unused("the producer");
     block_on(async {
         let client = connect(arguments.bootstrap_server()?, client_options).await?;
@@ -92,7 +92,7 @@ async fn send_lines(
             Some(encoder) => encoder.encode(parsed).await,
             None => Ok(Some(parsed)),
         };
-        let in_line = |why| Failure::Said(format!("line {}: {why}", reader.line_number()));
+        let in_line = |why| Failure::Message(format!("line {}: {why}", reader.line_number()));
         let Some(parsed) = parsed.map_err(in_line)? else { continue };
         let record = ProducerRecord { topic: topic.clone(), ..parsed };
         let delivery = producer.send(record).await?;

@@ -52,7 +52,7 @@ pub fn run(arguments: &ShareConsumerArguments) -> Result<ExitCode, Failure> {
 }
 
 fn share_options(arguments: &ShareConsumerArguments, properties: &ClientProperties) -> Result<ShareOptions, Failure> {
-    properties.refuse_interceptors()?;
+    properties.reject_interceptors()?;
     let defaults = ShareOptions::default();
     let is_limit = |mode: &str| ["batch_optimized", "record_limit"].iter().position(|m| mode.eq_ignore_ascii_case(m));
     let mode = properties.parsed("share.acquire.mode", "batch_optimized or record_limit", is_limit)?;
@@ -104,7 +104,7 @@ async fn print_records(
             last_record = Instant::now();
         }
         let is_over = arguments.timeout_ms.is_some_and(|ms| last_record.elapsed() >= Duration::from_millis(ms));
-        if *count == 0 && !has_explained && (is_over || last_record.elapsed() >= silence::PATIENCE) {
+        if *count == 0 && !has_explained && (is_over || last_record.elapsed() >= silence::WAIT_TIMEOUT) {
             has_explained = true;
             silence::explain(client, &arguments.topic, group).await;
         }

@@ -7,14 +7,14 @@ use crate::kafka::{log_offsets, partitions_of};
 use crate::output::complain;
 
 /// How long a consumer waits for a first record before it explains why none comes.
-pub const PATIENCE: Duration = Duration::from_secs(2);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for finding the reason, so that the search does not delay records.
-const LONGEST: Duration = Duration::from_secs(1);
+const MAX_SILENCE: Duration = Duration::from_secs(1);
 
 /// Tells why a share group gets no records although the topic has some.
 pub async fn explain(client: &Client, topic: &str, group: &str) {
     // A cluster that does not answer is reported elsewhere.
-    if let Ok(Ok(Some(reason))) = tokio::time::timeout(LONGEST, reason(client, topic, group)).await {
+    if let Ok(Ok(Some(reason))) = tokio::time::timeout(MAX_SILENCE, reason(client, topic, group)).await {
         complain!("WARN {reason}");
     }
 }

@@ -57,13 +57,13 @@ impl ConsumerGroupsArguments {
     /// # Errors
     /// Says which flags do not go together.
     pub fn action(&self) -> Result<Action, Failure> {
-        let refuse = |words: &str| Err(Failure::Usage(words.to_owned()));
+        let reject = |words: &str| Err(Failure::Usage(words.to_owned()));
         if let Some(expression) = &self.validate_regex {
             return Ok(Action::ValidateRegex(expression.clone()));
         }
         self.groups.connection.bootstrap_server()?;
         if !self.groups.has_one_action() {
-            return refuse(
+            return reject(
                 "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, \
                  --delete-offsets, --validate-regex",
             );
@@ -78,12 +78,12 @@ impl ConsumerGroupsArguments {
         if self.groups.delete_offsets {
             return match self.groups.group.len() == 1 && !self.topic.is_empty() {
                 true => Ok(Action::DeleteOffsets),
-                false => refuse("Option [delete-offsets] takes the following options: [topic], [group]"),
+                false => reject("Option [delete-offsets] takes the following options: [topic], [group]"),
             };
         }
         if !has_groups {
             let option = self.groups.option();
-            return refuse(&format!("Option [{option}] takes one of these options: [group], [all-groups]"));
+            return reject(&format!("Option [{option}] takes one of these options: [group], [all-groups]"));
         }
         if self.groups.describe {
             return self.groups.check_describe(None).map(|()| Action::Describe);
@@ -91,7 +91,7 @@ impl ConsumerGroupsArguments {
         if self.groups.delete {
             return match self.topic.is_empty() {
                 true => Ok(Action::Delete),
-                false => refuse("--delete takes whole groups; --delete-offsets deletes offsets for a topic"),
+                false => reject("--delete takes whole groups; --delete-offsets deletes offsets for a topic"),
             };
         }
         self.target().map(Action::ResetOffsets)
@@ -99,13 +99,13 @@ impl ConsumerGroupsArguments {
 
     /// Where `--reset-offsets` goes.
     fn target(&self) -> Result<Target, Failure> {
-        let refuse = |words: &str| Err(Failure::Usage(words.to_owned()));
+        let reject = |words: &str| Err(Failure::Usage(words.to_owned()));
         let target = self.groups.reset.target()?;
         if self.topic.is_empty() && !self.all_topics && !matches!(target, Target::File(_)) {
-            return refuse("One of the reset scopes should be defined: --all-topics, --topic.");
+            return reject("One of the reset scopes should be defined: --all-topics, --topic.");
         }
         if !self.topic.is_empty() && self.all_topics {
-            return refuse("Option [all-topics] can't be used with option [topic]");
+            return reject("Option [all-topics] can't be used with option [topic]");
         }
         if !self.groups.reset.dry_run && !self.groups.reset.execute {
             complain!("WARN: No action will be performed as the --execute option is missing.");

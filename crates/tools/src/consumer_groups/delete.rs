@@ -40,7 +40,7 @@ pub async fn delete_offsets(client: &Client, group: &str, topics: &[String]) -> 
     for topic in topics {
         match partitions_of(client, std::slice::from_ref(topic)).await {
             Ok(found) => partitions.extend(found),
-            Err(Failure::Said(reason)) => unknown.push((topic, reason)),
+            Err(Failure::Message(reason)) => unknown.push((topic, reason)),
             Err(other) => return Err(other),
         }
     }

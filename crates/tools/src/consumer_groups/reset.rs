@@ -78,7 +78,7 @@ pub fn with_plan(mut all: Vec<String>, target: &Target) -> Result<Vec<String>, F
 pub fn check_applied(target: &Target, skipped_groups: usize) -> Result<(), Failure> {
     match target {
         Target::File(path) if skipped_groups > 0 => {
-            Err(Failure::Said(format!("{} was not applied to every group", path.display())))
+            Err(Failure::Message(format!("{} was not applied to every group", path.display())))
         }
         _ => Ok(()),
     }

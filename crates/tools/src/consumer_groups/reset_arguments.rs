@@ -69,9 +69,9 @@ impl ResetArguments {
     /// # Errors
     /// There is none, or there are several.
     pub fn target(&self) -> Result<Target, Failure> {
-        let refuse = |words: &str| Err(Failure::Usage(words.to_owned()));
+        let reject = |words: &str| Err(Failure::Usage(words.to_owned()));
         if self.dry_run && self.execute {
-            return refuse("Option [reset-offsets] only accepts one of [execute] and [dry-run]");
+            return reject("Option [reset-offsets] only accepts one of [execute] and [dry-run]");
         }
         let targets = [
             self.to_offset.map(Target::Offset),
@@ -85,7 +85,7 @@ impl ResetArguments {
         ];
         let mut targets = targets.into_iter().flatten();
         let (Some(target), None) = (targets.next(), targets.next()) else {
-            return refuse(
+            return reject(
                 "Option [reset-offsets] requires one of the following scenarios: [to-offset], [shift-by], \
                  [to-datetime], [by-duration], [to-earliest], [to-latest], [to-current], [from-file]",
             );

@@ -41,7 +41,7 @@ pub fn dump_offset_index(
         let start = u64::from(position);
         let batch = log.batch_at(start, start + u64::from(arguments.max_message_size))?;
         let found = batch.ok_or_else(|| {
-            log.damaged(start, format!("the index has offset {offset} here, and no whole batch follows"))
+            log.corrupt(start, format!("the index has offset {offset} here, and no whole batch follows"))
         })?;
         if found.last_offset() != offset {
             findings.index_mismatch(path, offset, found.last_offset());
@@ -76,7 +76,7 @@ pub fn dump_time_index(
     if arguments.index_sanity_check {
         if let (Some((first, _)), Some((last, last_offset))) = (entries.first(), entries.last()) {
             if last < first {
-                return Err(Failure::Said(format!(
+                return Err(Failure::Message(format!(
                     "Corrupt time index found, time index file ({}) has non-zero size but the last timestamp is {last} \
                      which is less than the first timestamp {first}",
                     path.display()
@@ -102,7 +102,7 @@ pub fn dump_time_index(
                 findings.offset_not_found(path, offset, batch.last_offset());
             }
             Some((position, batch)) => {
-                let largest = batch.largest_timestamp().map_err(|error| log.damaged(position, error))?;
+                let largest = batch.largest_timestamp().map_err(|error| log.corrupt(position, error))?;
                 if largest != timestamp {
                     findings.timestamp_mismatch(path, timestamp, largest);
                 }
@@ -135,14 +135,14 @@ fn find(log: &SegmentFile, start: u64, offset: i64) -> Result<Option<(u64, LogEn
 fn check_sanity(path: &Path, bytes: &[u8], entry_bytes: usize, last_offset: i64, base: i64) -> Result<(), Failure> {
     let shown = path.display();
     if last_offset < base {
-        return Err(Failure::Said(format!(
+        return Err(Failure::Message(format!(
             "Corrupt index found, index file ({shown}) has non-zero size but the last offset is {last_offset} which is \
              less than the base offset {base}"
         )));
     }
     match bytes.len() % entry_bytes {
         0 => Ok(()),
-        _ => Err(Failure::Said(format!(
+        _ => Err(Failure::Message(format!(
             "Index file {shown} is corrupt, found {} bytes which is neither positive nor a multiple of {entry_bytes}",
             bytes.len()
         ))),

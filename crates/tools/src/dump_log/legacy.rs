@@ -32,7 +32,7 @@ pub fn lines<'a>(
     if !arguments.is_deep() {
         return Ok(Box::new(head));
     }
-    let (records, damage) = match message.records(DEFAULT_MAX_DECOMPRESSED_BYTES) {
+    let (records, corruption) = match message.records(DEFAULT_MAX_DECOMPRESSED_BYTES) {
         Ok(records) => (records, None),
         Err(error) => (Vec::new(), Some(Err(error.to_string()))),
     };
@@ -40,7 +40,7 @@ pub fn lines<'a>(
         let text = record_line(message, &record, arguments, decoder)?;
         Ok(Line { offset: Some(record.offset), text })
     });
-    Ok(Box::new(head.chain(records).chain(damage)))
+    Ok(Box::new(head.chain(records).chain(corruption)))
 }
 
 fn record_line(

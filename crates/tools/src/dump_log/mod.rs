@@ -89,6 +89,6 @@ fn read(path: &Path) -> Result<Vec<u8>, Failure> {
 fn base_offset(path: &Path) -> Result<i64, Failure> {
     let name = path.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
     let stem = name.split('.').next().unwrap_or_default();
-    let said = || Failure::Said(format!("{}: its name does not begin with an offset", path.display()));
+    let said = || Failure::Message(format!("{}: its name does not begin with an offset", path.display()));
     stem.parse().map_err(|_| said())
 }

@@ -32,7 +32,7 @@ pub fn dump(
         Some(stem) => {
             let id = stem.split_once('-').and_then(|(offset, epoch)| Some((offset.parse().ok()?, epoch.parse().ok()?)));
             let (offset, epoch): (i64, i32) = id.ok_or_else(|| {
-                Failure::Said(format!("{}: its name is not that of a snapshot, <offset>-<epoch>", path.display()))
+                Failure::Message(format!("{}: its name is not that of a snapshot, <offset>-<epoch>", path.display()))
             })?;
             say(out, format_args!("Snapshot end offset: {offset}, epoch: {epoch}"))?;
         }
@@ -47,8 +47,8 @@ pub fn dump(
             LogEntry::Batch(batch) => batch_lines(batch, position, arguments, decoder),
             LogEntry::Message(message) => legacy::lines(message, position, arguments, decoder),
         };
-        for line in lines.map_err(|error| file.damaged(position, error))? {
-            let line = line.map_err(|error| file.damaged(position, error))?;
+        for line in lines.map_err(|error| file.corrupt(position, error))? {
+            let line = line.map_err(|error| file.corrupt(position, error))?;
             if let Some(offset) = line.offset {
                 if last_offset.checked_add(1) != Some(offset) {
                     findings.gap(path, last_offset, offset);

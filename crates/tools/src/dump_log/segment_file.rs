@@ -10,7 +10,7 @@ use crate::failure::Failure;
 /// The position of a batch's magic number. At least this much of a batch is read.
 const MAGIC_AT: usize = 16;
 /// The smallest length that Kafka accepts: that of the oldest messages without key and value.
-const LENGTH_MIN: i32 = 14;
+const MIN_LENGTH: i32 = 14;
 
 /// An entry of a log file.
 pub enum LogEntry {
@@ -83,10 +83,10 @@ impl SegmentFile {
         self.read_exact(&mut prefix, position)?;
         let [_, _, _, _, _, _, _, _, a, b, c, d, ..] = prefix;
         let length = i32::from_be_bytes([a, b, c, d]);
-        if length < LENGTH_MIN {
-            return Err(self.damaged(
+        if length < MIN_LENGTH {
+            return Err(self.corrupt(
                 position,
-                format!("Found record size {length} smaller than minimum record overhead ({LENGTH_MIN})"),
+                format!("Found record size {length} smaller than minimum record overhead ({MIN_LENGTH})"),
             ));
         }
         let size = BATCH_PREFIX_BYTES as u64 + length as u64;
@@ -101,12 +101,12 @@ impl SegmentFile {
             Err(BatchError::LegacyMagic(_)) => StoredMessage::parse(&bytes).map(LogEntry::Message),
             parsed => parsed.map(LogEntry::Batch),
         };
-        stored.map(Some).map_err(|error| self.damaged(position, error))
+        stored.map(Some).map_err(|error| self.corrupt(position, error))
     }
 
     /// What is wrong at a position.
-    pub fn damaged(&self, position: u64, what: impl std::fmt::Display) -> Failure {
-        Failure::Said(format!("{} at position {position}: {what}", self.path.display()))
+    pub fn corrupt(&self, position: u64, what: impl std::fmt::Display) -> Failure {
+        Failure::Message(format!("{} at position {position}: {what}", self.path.display()))
     }
 
     fn read_exact(&self, bytes: &mut [u8], position: u64) -> Result<(), Failure> {

@@ -19,7 +19,7 @@ pub fn dump_transaction_index(path: &Path, out: &mut impl Write) -> Result<(), F
     let (entries, left_over) = raw::raw_aborted_transactions(&bytes);
     for raw::RawAbortedTransaction { version, entry } in entries {
         if version != 0 {
-            return Err(Failure::Said(format!(
+            return Err(Failure::Message(format!(
                 "Unexpected aborted transaction version {version} in transaction index {}, current version is 0",
                 path.display()
             )));
@@ -34,7 +34,7 @@ pub fn dump_transaction_index(path: &Path, out: &mut impl Write) -> Result<(), F
     }
     match left_over {
         0 => Ok(()),
-        _ => Err(Failure::Said(format!(
+        _ => Err(Failure::Message(format!(
             "{} ends within an entry: {left_over} bytes are left over at position {}",
             path.display(),
             bytes.len() - left_over
@@ -83,6 +83,6 @@ pub fn dump_producer_snapshot(path: &Path, out: &mut impl Write) -> Result<(), F
 /// # Errors
 /// The file cannot be read, or makes no sense.
 pub fn dump_leader_epochs(path: &Path, out: &mut impl Write) -> Result<(), Failure> {
-    let epochs = raw::leader_epochs(path, &read(path)?).map_err(|error| Failure::Said(error.to_string()))?;
+    let epochs = raw::leader_epochs(path, &read(path)?).map_err(|error| Failure::Message(error.to_string()))?;
     epochs.iter().try_for_each(|(epoch, start)| say(out, format_args!("epoch: {} startOffset: {start}", epoch.0)))
 }

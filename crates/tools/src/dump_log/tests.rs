@@ -69,7 +69,7 @@ fn batches_and_records_are_shown() {
 }
 
 #[test]
-fn damage_is_shown_or_named() {
+fn corruption_is_shown_or_named() {
     let (_temporary, directory) = log();
     let path = directory.join(SEGMENT);
     let whole = std::fs::read(&path).unwrap();

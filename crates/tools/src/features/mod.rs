@@ -154,7 +154,7 @@ async fn update(
     }
     match result {
         Ok(()) => Ok(ExitCode::SUCCESS),
-        Err(_) => Err(Failure::Said(format!("{0} out of {0} operation(s) failed.", updates.len()))),
+        Err(_) => Err(Failure::Message(format!("{0} out of {0} operation(s) failed.", updates.len()))),
     }
 }
 

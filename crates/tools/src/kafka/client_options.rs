@@ -19,7 +19,7 @@ impl ClientProperties {
     /// # Errors
     /// A value is not allowed, or needs a class of Java.
     pub fn producer_options(&self, client_id: &str) -> Result<(ClientOptions, ProducerOptions), Failure> {
-        self.refuse_interceptors()?;
+        self.reject_interceptors()?;
         let mut client = self.client_options(client_id)?;
         client.allow_auto_topic_creation = true;
         client.api_timeout = self.millis("max.block.ms")?.unwrap_or(client.api_timeout);
@@ -60,7 +60,7 @@ impl ClientProperties {
     /// # Errors
     /// A value is not allowed, or needs a class of Java.
     pub fn consumer_options(&self) -> Result<ConsumerOptions, Failure> {
-        self.refuse_interceptors()?;
+        self.reject_interceptors()?;
         let defaults = ConsumerOptions::default();
         let resets = "earliest, latest, none or by_duration:PT1H";
         let is_committed = |level: &str| match level.to_ascii_lowercase().as_str() {
@@ -114,7 +114,7 @@ impl ClientProperties {
     ///
     /// # Errors
     /// There is a `transactional.id`.
-    pub fn refuse_transactions(&self) -> Result<(), Failure> {
+    pub fn reject_transactions(&self) -> Result<(), Failure> {
         let expected = "none, because this tool writes no transactions; kafka-producer-perf-test does";
         self.parsed("transactional.id", expected, |id| id.is_empty().then_some(())).map(drop)
     }
@@ -124,7 +124,7 @@ impl ClientProperties {
     ///
     /// # Errors
     /// There are some.
-    pub fn refuse_interceptors(&self) -> Result<(), Failure> {
+    pub fn reject_interceptors(&self) -> Result<(), Failure> {
         let classes = self.get("interceptor.classes").unwrap_or_default();
         if classes.split(',').all(|class| class.trim().starts_with("io.confluent.monitoring.")) {
             complain!("WARN interceptor.classes={classes} has no effect: this tool is not monitored");
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_work_is_refused_by_name() {
+    fn what_cannot_work_is_rejected_by_name() {
         for line in [
             "partitioner.class=com.example.RoundRobinPartitioner",
             "interceptor.classes=com.example.Mask",

@@ -110,9 +110,9 @@ mod tests {
     fn what_cannot_be_done_is_said() {
         let secure = [("security.protocol".to_owned(), "TLS".to_owned())];
         assert!(ClientProperties::read(None, &secure).unwrap_err().to_string().contains("PLAINTEXT"));
-        let login = [("security.protocol", "SASL_PLAINTEXT"), ("sasl.mechanism", "PLAIN")]
+        let auth = [("security.protocol", "SASL_PLAINTEXT"), ("sasl.mechanism", "PLAIN")]
             .map(|(k, v)| (k.to_owned(), v.to_owned()));
-        assert!(ClientProperties::read(None, &login).unwrap_err().to_string().contains("sasl.jaas.config"));
+        assert!(ClientProperties::read(None, &auth).unwrap_err().to_string().contains("sasl.jaas.config"));
         let store = [("security.protocol", "ssl"), ("ssl.truststore.location", "no-such.jks")]
             .map(|(k, v)| (k.to_owned(), v.to_owned()));
         assert!(ClientProperties::read(None, &store).unwrap_err().to_string().contains("no-such.jks"));
@@ -130,7 +130,7 @@ mod tests {
             ("sasl.oauthbearer.scope", "kafka"),
         ]);
         let properties = ClientProperties { values };
-        assert_eq!(properties.security().unwrap().login().unwrap().user_name().as_deref(), Some("al ice"));
+        assert_eq!(properties.security().unwrap().auth().unwrap().user_name().as_deref(), Some("al ice"));
         assert_eq!(properties.unused(), ["sasl.oauthbearer.scope"]);
     }
 }

@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_of_what_is_gone_are_answered() {
+    fn addresses_of_what_is_gone_get_responses() {
         let some = || Some("h:1".to_owned());
         let none = ConnectionArguments::default();
         for (arguments, word) in [

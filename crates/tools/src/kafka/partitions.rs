@@ -37,6 +37,6 @@ fn numbered(topic: &str, numbers: &str, argument: &str) -> Result<Vec<TopicParti
 
 fn all_of(metadata: &Metadata, name: &str) -> Result<Vec<TopicPartition>, Failure> {
     let found = metadata.topics.get(name).filter(|topic| topic.error == ErrorCode::None);
-    let topic = found.ok_or_else(|| Failure::Said(format!("Topic '{name}' does not exist")))?;
+    let topic = found.ok_or_else(|| Failure::Message(format!("Topic '{name}' does not exist")))?;
     Ok(topic.partitions.iter().map(|p| TopicPartition { topic: name.into(), partition: p.index }).collect())
 }

@@ -96,8 +96,8 @@ impl Properties {
         expected: &str,
         parse: impl Fn(&str) -> Option<T>,
     ) -> Result<Option<T>, Failure> {
-        let refused = |value: &str| Failure::Usage(format!("{key}={value} is not allowed: expected {expected}"));
-        self.get(key).map(|value| parse(value.trim_matches('"')).ok_or_else(|| refused(value))).transpose()
+        let rejected = |value: &str| Failure::Usage(format!("{key}={value} is not allowed: expected {expected}"));
+        self.get(key).map(|value| parse(value.trim_matches('"')).ok_or_else(|| rejected(value))).transpose()
     }
 
     pub fn number<T: std::str::FromStr>(&self, key: &str) -> Result<Option<T>, Failure> {
@@ -115,8 +115,8 @@ impl Properties {
     /// A boolean as Kafka's formatter and line reader take it: whatever is not `true` is false.
     pub fn switch(&self, key: &str, default: bool) -> bool {
         self.boolean(key).map_or_else(
-            |refusal| {
-                complain!("WARN {refusal}; it is treated as false");
+            |rejection| {
+                complain!("WARN {rejection}; it is treated as false");
                 false
             },
             |value| value.unwrap_or(default),

@@ -7,7 +7,7 @@ use crate::output::say;
 /// The width of a terminal that does not tell its own.
 const USUAL_WIDTH: usize = 80;
 /// Columns are not shortened below this.
-const SHORTEST: usize = 12;
+const MIN_WIDTH: usize = 12;
 
 /// How a table looks in a file or pipe, where scripts take it apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -86,7 +86,7 @@ impl Table {
             }
         }
         while total(&shown, &widths) > width + 2 {
-            let can_shrink = |i: &usize| widths[*i] > self.columns[*i].0.len().max(SHORTEST);
+            let can_shrink = |i: &usize| widths[*i] > self.columns[*i].0.len().max(MIN_WIDTH);
             let Some(longest) = shown.iter().copied().filter(can_shrink).max_by_key(|i| widths[*i]) else { break };
             widths[longest] -= 1;
         }

@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn other_letters_than_ascii_are_refused() {
+    fn other_letters_than_ascii_are_rejected() {
         assert_eq!(parse_datetime("2024-01-01T10:00:00.éé"), None);
         assert_eq!(parse_datetime("2024-01-01T10:00+0é0"), None);
     }

@@ -13,7 +13,7 @@ use crate::output::complain;
 /// How often connections are checked. A broker that starts again is back before the second check.
 const EVERY: Duration = Duration::from_secs(2);
 /// How long a partition may go unserved before that is said. A change of leaders takes less.
-const UNSERVED_PATIENCE: Duration = Duration::from_secs(5);
+const UNSERVED_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Says once of each broker that it cannot be reached, while the tool goes on trying. Runs until
 /// the tool ends.
@@ -49,13 +49,13 @@ pub fn report_unserved(client: &Client) {
     tokio::spawn(boxed(async move {
         let mut told = BTreeSet::new();
         loop {
-            tokio::time::sleep(UNSERVED_PATIENCE).await;
+            tokio::time::sleep(UNSERVED_TIMEOUT).await;
             let metadata = client.metadata();
             let partitions = metadata.topics.iter().flat_map(|(name, topic)| {
                 topic.partitions.iter().map(|p| TopicPartition { topic: name.clone(), partition: p.index })
             });
             let partitions: Vec<TopicPartition> = partitions.collect();
-            let unserved = client.unserved_partitions(partitions, UNSERVED_PATIENCE).await;
+            let unserved = client.unserved_partitions(partitions, UNSERVED_TIMEOUT).await;
             let is_news = unserved.keys().any(|at| !told.contains(at));
             if let Some(line) = describe_unserved(&unserved).filter(|_| is_news) {
                 complain!("WARN no leader serves {line}; trying again");
@@ -70,8 +70,8 @@ pub fn report_unserved(client: &Client) {
 /// # Errors
 /// No leader serves one of the partitions.
 pub async fn check_served(client: &Client, partitions: Vec<TopicPartition>) -> Result<(), Failure> {
-    match describe_unserved(&client.unserved_partitions(partitions, UNSERVED_PATIENCE).await) {
-        Some(line) => Err(Failure::Said(format!("records may be missing: no leader serves {line}"))),
+    match describe_unserved(&client.unserved_partitions(partitions, UNSERVED_TIMEOUT).await) {
+        Some(line) => Err(Failure::Message(format!("records may be missing: no leader serves {line}"))),
         None => Ok(()),
     }
 }

@@ -48,21 +48,21 @@ pub fn add(connection: &ConnectionArguments, dry_run: bool) -> Result<ExitCode, 
 impl Controller {
     fn read(path: &Path) -> Result<Controller, Failure> {
         let properties = ClientProperties::read(Some(path), &[])?;
-        let refuse = |why: &str| {
+        let reject = |why: &str| {
             Err(Failure::Usage(format!("{}: {why} Is this a valid controller configuration file?", path.display())))
         };
         if properties.get("node.id").is_none() {
-            return refuse("node.id not found in configuration file.");
+            return reject("node.id not found in configuration file.");
         }
         let (config, _) = ServerConfig::load(Some(path), &[], std::iter::empty())?;
         let Some(endpoint) = config.listeners.controller_advertised.filter(|_| config.roles.controller) else {
-            return refuse("process.roles did not contain 'controller' in configuration file.");
+            return reject("process.roles did not contain 'controller' in configuration file.");
         };
         let directory = &config.metadata_log_dir;
         let read = MetaProperties::read(&RealFs::new(), directory);
-        let found = read.map_err(|error| Failure::Said(error.to_string()))?;
+        let found = read.map_err(|error| Failure::Message(error.to_string()))?;
         let Some(directory_id) = found.and_then(|found| found.directory_id) else {
-            return Err(Failure::Said(format!(
+            return Err(Failure::Message(format!(
                 "No directory id found in {}: start the controller first, and run this where its directory is",
                 directory.display()
             )));
@@ -100,7 +100,7 @@ pub fn remove(
                     let mut named = quorum.voters.iter().filter(|voter| voter.node_id == node_id);
                     match (named.next(), named.next()) {
                         (Some(only), None) => only.directory_id,
-                        (None, _) => return Err(Failure::Said(format!("Controller {node_id} is not a voter"))),
+                        (None, _) => return Err(Failure::Message(format!("Controller {node_id} is not a voter"))),
                         _ => {
                             let words = "several voters have this id: say which with --controller-directory-id";
                             return Err(Failure::Usage(words.to_owned()));
@@ -131,7 +131,7 @@ pub fn unregister(connection: &ConnectionArguments, node_id: i32, dry_run: bool)
             outcome => Ok(outcome?),
         });
         unregistered.map_err(|error| {
-            Failure::Said(format!(
+            Failure::Message(format!(
                 "Failed to unregister controller {node_id}: {error}\nStop that controller, then run kafka-cluster \
                  unregister-controller --id {node_id} with the same connection flags"
             ))

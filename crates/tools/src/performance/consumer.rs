@@ -163,7 +163,7 @@ async fn open(
         }
     };
     if topics.is_empty() {
-        return Err(Failure::Said("no topic matches --include".to_owned()));
+        return Err(Failure::Message("no topic matches --include".to_owned()));
     }
     let (group, options) = (properties.group_options()?, properties.consumer_options()?);
     properties.warn_of_unused("the consumer");

@@ -13,7 +13,7 @@ use crate::kafka::{ClientProperties, block_on, connect, log_offsets};
 use crate::output::say;
 
 /// A record that does not arrive by then is lost.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// `raftsman kafka-e2e-latency`.
 #[derive(Debug, Args)]
@@ -110,7 +110,7 @@ pub fn run(arguments: &LatencyArguments) -> Result<ExitCode, Failure> {
     properties.set("linger.ms", Some(0));
     let (client_options, producer_options) = properties.producer_options("e2e-latency")?;
     let consumer_options = properties.consumer_options()?;
-    properties.refuse_transactions()?;
+    properties.reject_transactions()?;
     properties.warn_of_unused("this tool");
     block_on(async {
         let client = connect(&servers, client_options).await?;
@@ -151,14 +151,14 @@ async fn round_trip(producer: &Producer, consumer: &mut Consumer, record: Produc
     let began = Instant::now();
     producer.send(record).await?.await?;
     loop {
-        let records = consumer.poll(PATIENCE.saturating_sub(began.elapsed())).await?;
+        let records = consumer.poll(WAIT_TIMEOUT.saturating_sub(began.elapsed())).await?;
         let elapsed = began.elapsed();
         if records.iter().any(|record| record.value == value) {
             return Ok(elapsed);
         }
-        if elapsed >= PATIENCE {
-            let seconds = PATIENCE.as_secs();
-            return Err(Failure::Said(format!("a record that was acknowledged did not arrive within {seconds} s")));
+        if elapsed >= WAIT_TIMEOUT {
+            let seconds = WAIT_TIMEOUT.as_secs();
+            return Err(Failure::Message(format!("a record that was acknowledged did not arrive within {seconds} s")));
         }
     }
 }

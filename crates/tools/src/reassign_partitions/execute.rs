@@ -39,16 +39,16 @@ pub async fn execute(
         let words = "Cannot execute because there is an existing partition assignment.  Use --additional to override \
                      this and create a new partition assignment in addition to the existing one. The --additional flag \
                      can also be used to change the throttle by resubmitting the current reassignment.";
-        return Err(Failure::Said(words.to_owned()));
+        return Err(Failure::Message(words.to_owned()));
     }
     let metadata = metadata_of(client, plan).await?;
     let mut before = current(&metadata);
     before.retain(|at, _| plan.contains_key(at));
     if let Some(unknown) = plan.keys().find(|at| !before.contains_key(at)) {
-        return Err(Failure::Said(format!("Unable to find partition: {unknown}")));
+        return Err(Failure::Message(format!("Unable to find partition: {unknown}")));
     }
     if let Some(unknown) = plan.values().flatten().find(|id| !metadata.brokers.contains_key(id)) {
-        return Err(Failure::Said(format!("Unknown broker id {unknown}")));
+        return Err(Failure::Message(format!("Unknown broker id {unknown}")));
     }
     let directories = directories(client, &before).await;
     say!(
@@ -143,7 +143,7 @@ async fn alter(client: &Client, wanted: &[(TopicPartition, Option<Vec<i32>>)], w
     }
     complain!("{what}:");
     failed.for_each(|(at, error)| complain!("{at}: {error}"));
-    Err(Failure::Said("The other partitions are being moved.".to_owned()))
+    Err(Failure::Message("The other partitions are being moved.".to_owned()))
 }
 
 async fn metadata_of(client: &Client, plan: &Plan) -> Result<Metadata, Failure> {

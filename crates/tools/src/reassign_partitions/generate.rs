@@ -15,7 +15,7 @@ pub async fn generate(client: &Client, topics: &[String], brokers: &[i32], by_ra
     let names: Vec<&str> = topics.iter().map(String::as_str).collect();
     let metadata = client.describe_topics(Some(&names)).await?;
     if let Some((name, _)) = metadata.topics.iter().find(|(_, topic)| topic.error != ErrorCode::None) {
-        return Err(Failure::Said(format!("Topic '{name}' does not exist")));
+        return Err(Failure::Message(format!("Topic '{name}' does not exist")));
     }
     let current = current(&metadata);
     let racks = racks(&metadata, brokers, by_rack)?;
@@ -38,7 +38,7 @@ fn racks(metadata: &Metadata, brokers: &[i32], by_rack: bool) -> Result<Vec<(i32
     let mut by_name: BTreeMap<String, Vec<i32>> = BTreeMap::new();
     let mut without = 0;
     for id in brokers {
-        let broker = metadata.brokers.get(id).ok_or_else(|| Failure::Said(format!("Unknown broker id {id}")))?;
+        let broker = metadata.brokers.get(id).ok_or_else(|| Failure::Message(format!("Unknown broker id {id}")))?;
         let rack = broker.rack.clone().filter(|_| by_rack);
         without += usize::from(rack.is_none());
         by_name.entry(rack.unwrap_or_default()).or_default().push(*id);
@@ -46,7 +46,7 @@ fn racks(metadata: &Metadata, brokers: &[i32], by_rack: bool) -> Result<Vec<(i32
     if by_rack && without > 0 && without < brokers.len() {
         let words = "Not all brokers have rack information. Add --disable-rack-aware in command line to make replica \
                      assignment without rack information.";
-        return Err(Failure::Said(words.to_owned()));
+        return Err(Failure::Message(words.to_owned()));
     }
     let longest = by_name.values().map(Vec::len).max().unwrap_or(0);
     let rows = (0..longest).flat_map(|i| by_name.iter().map(move |(rack, ids)| (ids.get(i), rack)));
@@ -61,7 +61,7 @@ fn spread(partitions: &[(&TopicPartition, usize)], brokers: &[(i32, String)], st
     for (i, (at, replicas)) in partitions.iter().enumerate() {
         if *replicas > brokers.len() {
             let words = format!("Replication factor: {replicas} larger than available brokers: {}", brokers.len());
-            return Err(Failure::Said(words));
+            return Err(Failure::Message(words));
         }
         let leader = &brokers[(start + i) % brokers.len()];
         let mut chosen = vec![leader];

@@ -36,7 +36,7 @@ pub async fn start(client: &Client, directories: &Directories, timeout: Duration
         if Instant::now() >= until {
             let names: Vec<String> = pending.keys().map(name).collect();
             let plural = plural(names.len());
-            return Err(Failure::Said(format!(
+            return Err(Failure::Message(format!(
                 "Timed out before log directory move{plural} could be started for: {}",
                 names.join(",")
             )));
@@ -58,7 +58,7 @@ async fn alter(client: &Client, directories: &Directories) -> Result<Directories
             match results.remove(&at) {
                 Some(Ok(())) => drop(started.insert((at, broker), directory)),
                 Some(Err(error)) if error.code() != Some(ErrorCode::ReplicaNotAvailable) => {
-                    return Err(Failure::Said(format!("Failed to alter dir for {}: {error}", name(&(at, broker)))));
+                    return Err(Failure::Message(format!("Failed to alter dir for {}: {error}", name(&(at, broker)))));
                 }
                 _ => {}
             }

@@ -66,17 +66,18 @@ pub struct Stored {
 }
 
 impl Stored {
-    fn read(answer: &Value, asked: &Subject) -> Result<Stored, RegistryError> {
-        let type_name = answer["schemaType"].as_str().unwrap_or(Format::Avro.name());
+    fn read(response: &Value, asked: &Subject) -> Result<Stored, RegistryError> {
+        let type_name = response["schemaType"].as_str().unwrap_or(Format::Avro.name());
         let unknown = || RegistryError::Unusable(format!("the schema has the unknown type {type_name}"));
         let definition = Definition {
             format: Format::from_name(type_name).ok_or_else(unknown)?,
-            text: answer["schema"].as_str().ok_or_else(|| lacks("a schema"))?.to_owned(),
-            references: Reference::list_from_json(answer.get("references")).ok_or_else(|| lacks("valid references"))?,
-            metadata: answer["metadata"].clone(),
+            text: response["schema"].as_str().ok_or_else(|| lacks("a schema"))?.to_owned(),
+            references: Reference::list_from_json(response.get("references"))
+                .ok_or_else(|| lacks("valid references"))?,
+            metadata: response["metadata"].clone(),
         };
-        let subject = answer["subject"].as_str().or(answer["subjects"][0].as_str());
-        let has_rules = raftsman_schemas::registry::has_rules(&answer["ruleSet"]);
+        let subject = response["subject"].as_str().or(response["subjects"][0].as_str());
+        let has_rules = raftsman_schemas::registry::has_rules(&response["ruleSet"]);
         Ok(Stored { definition, subject: subject.map_or_else(|| asked.clone(), Subject::new), has_rules })
     }
 }
@@ -91,20 +92,20 @@ impl RegistryClient {
     }
 
     pub async fn subjects(&self) -> Result<Vec<String>, RegistryError> {
-        let answer = self.servers.ask("/subjects", None).await?;
-        serde_json::from_value(answer).map_err(|_| lacks("a list of subjects"))
+        let response = self.servers.ask("/subjects", None).await?;
+        serde_json::from_value(response).map_err(|_| lacks("a list of subjects"))
     }
 
     pub async fn versions(&self, subject: &Subject) -> Result<Vec<i32>, RegistryError> {
-        let answer = self.servers.ask(&format!("/subjects/{}/versions", encoded(subject)), None).await?;
-        serde_json::from_value(answer).map_err(|_| lacks("a list of versions"))
+        let response = self.servers.ask(&format!("/subjects/{}/versions", encoded(subject)), None).await?;
+        serde_json::from_value(response).map_err(|_| lacks("a list of versions"))
     }
 
     /// A version with its number and its id. A number also finds a soft-deleted version.
     pub async fn version(&self, subject: &Subject, number: i32) -> Result<(i32, i32, Stored), RegistryError> {
         let version = if number == LATEST { "latest".to_owned() } else { format!("{number}?deleted=true") };
-        let answer = self.servers.ask(&format!("/subjects/{}/versions/{version}", encoded(subject)), None).await?;
-        Ok((whole(&answer, "version")?, whole(&answer, "id")?, Stored::read(&answer, subject)?))
+        let response = self.servers.ask(&format!("/subjects/{}/versions/{version}", encoded(subject)), None).await?;
+        Ok((whole(&response, "version")?, whole(&response, "id")?, Stored::read(&response, subject)?))
     }
 
     /// Ids count per context, and `near` says in which to look first. It may be empty.
@@ -118,7 +119,7 @@ impl RegistryClient {
                 // Some registries look only in that subject. In a named context the id must not be
                 // taken for one of the default context.
                 Err(error) if error.is_missing() && !near.as_str().starts_with(":.") => {}
-                answer => return Stored::read(&answer?, near),
+                response => return Stored::read(&response?, near),
             }
         }
         Stored::read(&self.servers.ask(&path, None).await?, near)
@@ -199,29 +200,29 @@ impl RegistryClient {
         schema: &Definition,
     ) -> Result<Option<Vec<String>>, RegistryError> {
         let (path, body) = (format!("/compatibility/subjects/{}/versions", encoded(subject)), schema.to_json());
-        let mut answer = self.servers.ask(&format!("{path}?verbose=true"), Some(&body)).await;
-        if answer.as_ref().is_err_and(|error| matches!(error.code(), Some(404 | 405))) {
-            answer = self.servers.ask(&format!("{path}/latest?verbose=true"), Some(&body)).await;
-            if answer.is_ok() {
+        let mut response = self.servers.ask(&format!("{path}?verbose=true"), Some(&body)).await;
+        if response.as_ref().is_err_and(|error| matches!(error.code(), Some(404 | 405))) {
+            response = self.servers.ask(&format!("{path}/latest?verbose=true"), Some(&body)).await;
+            if response.is_ok() {
                 complain!("WARN this registry needs a version to check against, so it may look at the latest only");
             }
         }
-        let answer = match answer {
+        let response = match response {
             Err(error) if error.is_missing() => return Ok(None),
-            answer => answer?,
+            response => response?,
         };
-        let is_compatible = answer["is_compatible"].as_bool().ok_or_else(|| lacks("is_compatible"))?;
-        let messages = answer["messages"].as_array().into_iter().flatten();
+        let is_compatible = response["is_compatible"].as_bool().ok_or_else(|| lacks("is_compatible"))?;
+        let messages = response["messages"].as_array().into_iter().flatten();
         Ok((!is_compatible).then(|| messages.filter_map(Value::as_str).map(str::to_owned).collect()))
     }
 }
 
 fn lacks(what: &str) -> RegistryError {
-    RegistryError::NoAnswer(format!("the registry's response lacks {what}; is the URL that of a schema registry?"))
+    RegistryError::NoResponse(format!("the registry's response lacks {what}; is the URL that of a schema registry?"))
 }
 
-fn whole(answer: &Value, field: &str) -> Result<i32, RegistryError> {
-    answer[field].as_i64().and_then(|number| number.try_into().ok()).ok_or_else(|| lacks(&format!("the {field}")))
+fn whole(response: &Value, field: &str) -> Result<i32, RegistryError> {
+    response[field].as_i64().and_then(|number| number.try_into().ok()).ok_or_else(|| lacks(&format!("the {field}")))
 }
 
 /// A subject as a part of a URL.

@@ -23,26 +23,26 @@ const PREFIX: &str = "schema.registry.";
 const USER_INFO: &str = "basic.auth.user.info";
 const SOURCE: &str = "basic.auth.credentials.source";
 
-const MAX_ANSWER_BYTES: usize = 32 << 20;
+const MAX_RESPONSE_BYTES: usize = 32 << 20;
 const MAX_PAUSE: Duration = Duration::from_secs(20);
 
 #[derive(Debug, thiserror::Error)]
 pub enum RegistryError {
     /// `code` is the answer's `error_code`, or its status if it has none.
     #[error("{text}")]
-    Refused { code: u64, text: String },
+    Rejected { code: u64, text: String },
     /// The registry has the schema, but it cannot be used here.
     #[error("{0}")]
     Unusable(String),
     #[error("{0}")]
-    NoAnswer(String),
+    NoResponse(String),
 }
 
 impl RegistryError {
     pub fn code(&self) -> Option<u64> {
         match self {
-            RegistryError::Refused { code, .. } => Some(*code),
-            RegistryError::Unusable(_) | RegistryError::NoAnswer(_) => None,
+            RegistryError::Rejected { code, .. } => Some(*code),
+            RegistryError::Unusable(_) | RegistryError::NoResponse(_) => None,
         }
     }
 
@@ -54,7 +54,7 @@ impl RegistryError {
 
 impl From<RegistryError> for Failure {
     fn from(error: RegistryError) -> Failure {
-        Failure::Said(error.to_string())
+        Failure::Message(error.to_string())
     }
 }
 
@@ -80,21 +80,21 @@ impl Servers {
         let urls = Vec::from_iter(urls.split(',').map(str::trim).filter(|url| !url.is_empty()));
         let has_tls = urls.iter().any(|url| url.to_ascii_lowercase().starts_with("https:"));
         let ssl = if has_tls { tls_properties(properties)? } else { BTreeMap::new() };
-        let login = login(properties)?;
+        let auth = auth(properties)?;
         let limits = HttpLimits {
             connect_timeout: properties.millis(&name("http.connect.timeout.ms"))?.unwrap_or(Duration::from_secs(10)),
             read_timeout: properties.millis(&name("http.read.timeout.ms"))?.unwrap_or(Duration::from_secs(30)),
-            answer_bytes: MAX_ANSWER_BYTES,
+            response_bytes: MAX_RESPONSE_BYTES,
         };
         let server = |url: &str| -> Result<Server, String> {
-            let (url, own_login) = split_login(url)?;
-            if own_login.is_some() && login.is_some() {
+            let (url, own_credentials) = split_credentials(url)?;
+            if own_credentials.is_some() && auth.is_some() {
                 return Err("credentials are set both in the URL and in the properties; remove one".to_owned());
             }
-            let login = own_login.or_else(|| login.clone().map(String::into_bytes));
+            let auth = own_credentials.or_else(|| auth.clone().map(String::into_bytes));
             Ok(Server {
                 http: HttpClient::new(&url, "schema registry", |key| ssl.get(key).cloned(), limits)?,
-                authorization: login.map(|login| format!("Basic {}", BASE64_STANDARD.encode(login))),
+                authorization: auth.map(|auth| format!("Basic {}", BASE64_STANDARD.encode(auth))),
             })
         };
         let servers = urls.into_iter().map(server).collect::<Result<Vec<_>, _>>();
@@ -121,16 +121,16 @@ impl Servers {
                 headers.extend(body.is_some().then_some(("content-type", CONTENT_TYPE)));
                 headers.extend(authorization.as_deref().map(|value| ("authorization", value)));
                 match http.send(path, &headers, body.clone()).await {
-                    Ok((status, answer)) => {
-                        let answer = read_answer(status.as_u16(), &answer, &format!("the registry at {http}"));
-                        match answer {
+                    Ok((status, response)) => {
+                        let response = read_response(status.as_u16(), &response, &format!("the registry at {http}"));
+                        match response {
                             Err(busy) if matches!(status.as_u16(), 408 | 429 | 500..) => {
                                 may_pass = true;
                                 reasons.push(busy.to_string());
                             }
-                            answer => {
+                            response => {
                                 self.current.set(index);
-                                return answer;
+                                return response;
                             }
                         }
                     }
@@ -141,7 +141,7 @@ impl Servers {
                 }
             }
             if retries == 0 || !may_pass {
-                return Err(RegistryError::NoAnswer(reasons.join("; ")));
+                return Err(RegistryError::NoResponse(reasons.join("; ")));
             }
             tokio::time::sleep(pause).await;
             (retries, pause) = (retries - 1, backoff.after(pause));
@@ -149,10 +149,11 @@ impl Servers {
     }
 }
 
-fn read_answer(status: u16, body: &[u8], server: &str) -> Result<Value, RegistryError> {
+fn read_response(status: u16, body: &[u8], server: &str) -> Result<Value, RegistryError> {
     let json = serde_json::from_slice::<Value>(body);
     if matches!(status, 200..300) {
-        return json.map_err(|error| RegistryError::NoAnswer(format!("{server} does not respond with JSON: {error}")));
+        return json
+            .map_err(|error| RegistryError::NoResponse(format!("{server} does not respond with JSON: {error}")));
     }
     let json = json.unwrap_or_default();
     let code = json["error_code"].as_u64().unwrap_or(status.into());
@@ -163,7 +164,7 @@ fn read_answer(status: u16, body: &[u8], server: &str) -> Result<Value, Registry
         _ => "",
     };
     let text = format!("{server} returned {code}{}{remedy}", message.unwrap_or_default());
-    Err(RegistryError::Refused { code, text })
+    Err(RegistryError::Rejected { code, text })
 }
 
 fn prefixed_if_given(properties: &Properties, key: &str) -> String {
@@ -186,40 +187,40 @@ fn tls_properties(properties: &Properties) -> Result<BTreeMap<&'static str, Stri
 }
 
 /// `USER:PASSWORD` for all URLs. Errors quote neither.
-fn login(properties: &Properties) -> Result<Option<String>, Failure> {
+fn auth(properties: &Properties) -> Result<Option<String>, Failure> {
     let value = |key: &str| properties.resolved(&prefixed_if_given(properties, key));
-    let refuse = |why: &str| Failure::Usage(why.to_owned());
+    let reject = |why: &str| Failure::Usage(why.to_owned());
     match value(SOURCE)?.unwrap_or_default().to_ascii_uppercase().as_str() {
         "URL" => Ok(None),
-        source @ ("" | "USER_INFO") => match value(USER_INFO)?.filter(|login| !login.is_empty()) {
+        source @ ("" | "USER_INFO") => match value(USER_INFO)?.filter(|auth| !auth.is_empty()) {
             None if source.is_empty() => Ok(None),
-            Some(login) if login.contains(':') => Ok(Some(login)),
-            _ => Err(refuse(&format!("{USER_INFO} must be USER:PASSWORD"))),
+            Some(auth) if auth.contains(':') => Ok(Some(auth)),
+            _ => Err(reject(&format!("{USER_INFO} must be USER:PASSWORD"))),
         },
         "SASL_INHERIT" => {
             let modules = jaas::parse(&value("sasl.jaas.config")?.unwrap_or_default());
-            let modules = modules.map_err(|why| refuse(&format!("sasl.jaas.config: {why}")))?;
-            let login = modules.iter().find_map(|module| {
+            let modules = modules.map_err(|why| reject(&format!("sasl.jaas.config: {why}")))?;
+            let auth = modules.iter().find_map(|module| {
                 Some(format!("{}:{}", module.options.get("username")?, module.options.get("password")?))
             });
-            login.map(Some).ok_or_else(|| refuse("SASL_INHERIT needs a sasl.jaas.config with username and password"))
+            auth.map(Some).ok_or_else(|| reject("SASL_INHERIT needs a sasl.jaas.config with username and password"))
         }
-        other => Err(refuse(&format!("{SOURCE}={other} is not allowed: expected URL, USER_INFO or SASL_INHERIT"))),
+        other => Err(reject(&format!("{SOURCE}={other} is not allowed: expected URL, USER_INFO or SASL_INHERIT"))),
     }
 }
 
 /// Takes `USER:PASSWORD@` out of a URL, and decodes it.
-fn split_login(url: &str) -> Result<(String, Option<Vec<u8>>), &'static str> {
+fn split_credentials(url: &str) -> Result<(String, Option<Vec<u8>>), &'static str> {
     const AMBIGUOUS: &str =
         "in credentials, write / ? # and % as %2F %3F %23 and %25; the rest of the URL has no @ ? or #";
     let parts = url.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?)));
-    if url.contains(['?', '#']) || parts.is_some_and(|(_, (login, _))| login.contains('/')) {
+    if url.contains(['?', '#']) || parts.is_some_and(|(_, (auth, _))| auth.contains('/')) {
         return Err(AMBIGUOUS);
     }
-    let Some((scheme, (login, rest))) = parts else { return Ok((url.to_owned(), None)) };
-    let decoded: Vec<u8> = percent_decode_str(login).collect();
+    let Some((scheme, (auth, rest))) = parts else { return Ok((url.to_owned(), None)) };
+    let decoded: Vec<u8> = percent_decode_str(auth).collect();
     // The decoder passes a malformed escape through. Each valid one shortens the text by two bytes.
-    if decoded.len() + 2 * login.matches('%').count() != login.len() {
+    if decoded.len() + 2 * auth.matches('%').count() != auth.len() {
         return Err(AMBIGUOUS);
     }
     Ok((format!("{scheme}://{rest}"), Some(decoded)))
@@ -232,17 +233,17 @@ mod tests {
     /// Each server with its decoded login, or the refusal.
     fn read(urls: &str, others: &[(&str, &str)]) -> String {
         let shown = |Server { http, authorization }: &Server| {
-            let login = authorization.as_ref().map(|value| BASE64_STANDARD.decode(&value["Basic ".len()..]).unwrap());
-            format!("[{http} {}]", String::from_utf8(login.unwrap_or_default()).unwrap())
+            let auth = authorization.as_ref().map(|value| BASE64_STANDARD.decode(&value["Basic ".len()..]).unwrap());
+            format!("[{http} {}]", String::from_utf8(auth.unwrap_or_default()).unwrap())
         };
         match Servers::new(&Properties::of(&[&[(URL, urls)][..], others].concat())) {
             Ok(servers) => servers.servers.iter().map(shown).collect(),
-            Err(refusal) => refusal.to_string(),
+            Err(rejection) => rejection.to_string(),
         }
     }
 
     #[test]
-    fn urls_and_logins() {
+    fn urls_and_credentials() {
         let jaas = ("sasl.jaas.config", "PlainLoginModule required username=\"ann\" password=\"secret\";");
         let placeholder = [
             ("config.providers", "env"),
@@ -264,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_quote_no_password() {
+    fn rejections_quote_no_password() {
         for (urls, others, expected) in [
             (" ,", &[][..], "name the registry"),
             ("localhost:8081", &[], "begins with https://"),
@@ -277,8 +278,8 @@ mod tests {
             ("http://a", &[(SOURCE, "my.Provider")], "expected URL, USER_INFO"),
             ("https://a", &[("schema.registry.ssl.truststore.location", "no-such.jks")], "no-such.jks"),
         ] {
-            let refusal = read(urls, others);
-            assert!(refusal.contains(expected) && !refusal.contains("secret"), "{urls}: {refusal}");
+            let rejection = read(urls, others);
+            assert!(rejection.contains(expected) && !rejection.contains("secret"), "{urls}: {rejection}");
         }
     }
 

@@ -26,10 +26,10 @@ impl ShareGroupsArguments {
     /// # Errors
     /// Says which flags do not go together.
     pub fn action(&self) -> Result<GroupAction, Failure> {
-        let refuse = |words: &str| Err(Failure::Usage(words.to_owned()));
+        let reject = |words: &str| Err(Failure::Usage(words.to_owned()));
         self.groups.connection.bootstrap_server()?;
         if !self.groups.has_one_action() {
-            return refuse(
+            return reject(
                 "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets.",
             );
         }
@@ -37,10 +37,10 @@ impl ShareGroupsArguments {
             return Ok(GroupAction::List { states: filter(self.groups.state.as_ref(), "state", &STATES)? });
         }
         if self.groups.group.is_empty() && !self.groups.all_groups {
-            return refuse("Name a group with [group], or take all with [all-groups].");
+            return reject("Name a group with [group], or take all with [all-groups].");
         }
         if !self.groups.group.is_empty() && self.groups.all_groups {
-            return refuse("The options [group] and [all-groups] are mutually exclusive.");
+            return reject("The options [group] and [all-groups] are mutually exclusive.");
         }
         if self.groups.describe {
             return self.groups.check_describe(None).map(|()| GroupAction::Describe);
@@ -48,22 +48,22 @@ impl ShareGroupsArguments {
         if self.groups.delete {
             return match self.topic.is_empty() && !self.all_topics {
                 true => Ok(GroupAction::Delete),
-                false => refuse("Option [delete] does not take the options [topic] or [all-topics]."),
+                false => reject("Option [delete] does not take the options [topic] or [all-topics]."),
             };
         }
         if self.groups.delete_offsets {
             return match self.topic.is_empty() {
                 false => Ok(GroupAction::DeleteOffsets),
-                true => refuse("Option [delete-offsets] takes the following options: [group], [topic]"),
+                true => reject("Option [delete-offsets] takes the following options: [group], [topic]"),
             };
         }
         if !self.groups.reset.execute && !self.groups.reset.dry_run {
-            return refuse("Option [reset-offsets] takes the option: [execute] or [dry-run]");
+            return reject("Option [reset-offsets] takes the option: [execute] or [dry-run]");
         }
         let target = self.groups.reset.target()?;
         match !self.topic.is_empty() || self.all_topics || matches!(target, Target::File(_)) {
             true => Ok(GroupAction::ResetOffsets(target)),
-            false => refuse("Option [reset-offsets] takes one of these options: [all-topics], [from-file], [topic]"),
+            false => reject("Option [reset-offsets] takes one of these options: [all-topics], [from-file], [topic]"),
         }
     }
 }

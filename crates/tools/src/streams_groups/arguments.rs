@@ -35,16 +35,16 @@ impl StreamsGroupsArguments {
     /// # Errors
     /// Says which flags do not go together.
     pub fn action(&self) -> Result<GroupAction, Failure> {
-        let refuse = |words: &str| Err(Failure::Usage(words.to_owned()));
+        let reject = |words: &str| Err(Failure::Usage(words.to_owned()));
         self.groups.connection.bootstrap_server()?;
         if !self.groups.has_one_action() {
-            return refuse(
+            return reject(
                 "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, or --delete-offsets.",
             );
         }
         let deletes_topics = self.delete_all_internal_topics || !self.delete_internal_topic.is_empty();
         if deletes_topics && !self.groups.delete && !(self.groups.reset_offsets && self.groups.reset.execute) {
-            return refuse(
+            return reject(
                 "Options [delete-internal-topic] and [delete-all-internal-topics] go with [delete], or with [reset-offsets] and \
                  [execute]",
             );
@@ -54,13 +54,13 @@ impl StreamsGroupsArguments {
         }
         if self.groups.delete_offsets {
             if self.groups.group.is_empty() || !self.names_topics() {
-                return refuse(
+                return reject(
                     "Option [delete-offsets] takes the [group] and one of these options: [all-input-topics], [input-topic]",
                 );
             }
             return match self.groups.group.len() {
                 1 => Ok(GroupAction::DeleteOffsets),
-                _ => refuse(&format!(
+                _ => reject(&format!(
                     "Option [delete-offsets] supports only one [group] at a time, but found: [{}]",
                     self.groups.group.join(", ")
                 )),
@@ -68,7 +68,7 @@ impl StreamsGroupsArguments {
         }
         if self.groups.group.is_empty() && !self.groups.all_groups {
             let option = self.groups.option();
-            return refuse(&format!("Option [{option}] takes one of these options: [all-groups], [group]"));
+            return reject(&format!("Option [{option}] takes one of these options: [all-groups], [group]"));
         }
         if self.groups.describe {
             return self.groups.check_describe(Some(self.topology)).map(|()| GroupAction::Describe);
@@ -76,16 +76,16 @@ impl StreamsGroupsArguments {
         if self.groups.delete {
             return match self.names_topics() {
                 false => Ok(GroupAction::Delete),
-                true => refuse("Kafka Streams does not support topic-specific offset deletion from a streams group."),
+                true => reject("Kafka Streams does not support topic-specific offset deletion from a streams group."),
             };
         }
         if !self.groups.reset.execute && !self.groups.reset.dry_run {
-            return refuse("Option [reset-offsets] takes the option: [execute] or [dry-run]");
+            return reject("Option [reset-offsets] takes the option: [execute] or [dry-run]");
         }
         let target = self.groups.reset.target()?;
         match self.names_topics() || matches!(target, Target::File(_)) {
             true => Ok(GroupAction::ResetOffsets(target)),
-            false => refuse("One of the reset scopes should be defined: --all-input-topics, --input-topic."),
+            false => reject("One of the reset scopes should be defined: --all-input-topics, --input-topic."),
         }
     }
 

@@ -40,7 +40,7 @@ pub async fn existing_partitions(
         match partitions_of(client, &[topic.to_owned()]).await {
             Ok(found) => partitions.extend(found),
             // The topic does not exist yet.
-            Err(Failure::Said(_)) => {}
+            Err(Failure::Message(_)) => {}
             Err(other) => return Err(other),
         }
     }

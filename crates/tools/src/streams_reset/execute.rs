@@ -35,7 +35,7 @@ async fn remove_members(client: &Client, arguments: &StreamsResetArguments) -> R
     }
     if !arguments.force {
         let ids: Vec<&str> = members.iter().map(|member| member.member_id.as_str()).collect();
-        return Err(Failure::Said(format!(
+        return Err(Failure::Message(format!(
             "ERROR: Consumer group '{group}' is still active and has following members: {}. Make sure to stop all running \
              application instances before running the reset tool. You can use option '--force' to remove active members \
              from the group.",
@@ -145,7 +145,7 @@ async fn delete_topics(
         }
     }
     match failed {
-        true => Err(Failure::Said("Encountered an error deleting one or more topics".to_owned())),
+        true => Err(Failure::Message("Encountered an error deleting one or more topics".to_owned())),
         false => {
             say!("Done.");
             Ok(())

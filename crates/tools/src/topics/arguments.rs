@@ -102,13 +102,13 @@ impl TopicsArguments {
             let words = "Command must include exactly one action: --list, --describe, --create, --alter or --delete";
             return Err(Failure::Usage(words.to_owned()));
         };
-        let refuse = |flag: &str| Err(Failure::Usage(format!("Option \"[{flag}]\" can't be used with this action")));
+        let reject = |flag: &str| Err(Failure::Usage(format!("Option \"[{flag}]\" can't be used with this action")));
         let missing = |flag: &str| Err(Failure::Usage(format!("Missing required argument \"[{flag}]\"")));
         if self.topic.is_none() && matches!(action, Action::Create | Action::Alter | Action::Delete) {
             return missing("topic");
         }
         if self.topic_id.is_some() && action != Action::Describe {
-            return refuse("topic-id");
+            return reject("topic-id");
         }
         let alters_settings = self.alters_settings(action)?;
         if !self.alters_partitions() && !alters_settings && action == Action::Alter {
@@ -116,7 +116,7 @@ impl TopicsArguments {
         }
         let shapes = matches!(action, Action::Create | Action::Alter);
         if !shapes && self.partitions.is_some() {
-            return refuse("partitions");
+            return reject("partitions");
         }
         if action != Action::Create {
             for (is_set, flag) in [
@@ -125,20 +125,20 @@ impl TopicsArguments {
                 (self.if_not_exists, "if-not-exists"),
             ] {
                 if is_set {
-                    return refuse(flag);
+                    return reject(flag);
                 }
             }
         }
         if self.replica_assignment.is_some() {
             if !shapes {
-                return refuse("replica-assignment");
+                return reject("replica-assignment");
             }
             if action == Action::Create && (self.partitions.is_some() || self.replication_factor.is_some()) {
-                return refuse("replica-assignment");
+                return reject("replica-assignment");
             }
         }
         if self.if_exists && matches!(action, Action::Create | Action::List) {
-            return refuse("if-exists");
+            return reject("if-exists");
         }
         self.check_describe_filters(action)?;
         Ok(action)

@@ -90,7 +90,7 @@ async fn describe(client: &Client, arguments: &TopicsArguments) -> Result<(), Fa
             match found {
                 Some((name, _)) => vec![name.to_string()],
                 None if arguments.if_exists => Vec::new(),
-                None => return Err(Failure::Said(format!("TopicId '{id}' does not exist as expected"))),
+                None => return Err(Failure::Message(format!("TopicId '{id}' does not exist as expected"))),
             }
         }
         None => existing_among(&all, arguments)?,
@@ -123,7 +123,7 @@ fn existing_among(all: &Metadata, arguments: &TopicsArguments) -> Result<Vec<Str
     let names: Vec<String> = find(all, arguments)?.into_iter().map(str::to_owned).collect();
     match &arguments.topic {
         Some(topic) if names.is_empty() && !arguments.if_exists => {
-            Err(Failure::Said(format!("Topic '{topic}' does not exist as expected")))
+            Err(Failure::Message(format!("Topic '{topic}' does not exist as expected")))
         }
         _ => Ok(names),
     }

@@ -103,9 +103,9 @@ async fn aborted(client: &Client, abort: &Abort) -> Result<AbortedTransaction, F
     };
     let words = format!("Could not find any open transactions starting at offset {start} on partition {at}");
     let producers = client.describe_producers(vec![at.clone()], None).await.into_values().next();
-    let producers = producers.ok_or_else(|| Failure::Said(words.clone()))??;
+    let producers = producers.ok_or_else(|| Failure::Message(words.clone()))??;
     let found = producers.into_iter().find(|producer| producer.transaction_start == Some(start));
-    let producer = found.ok_or(Failure::Said(words))?;
+    let producer = found.ok_or(Failure::Message(words))?;
     Ok(AbortedTransaction {
         at,
         producer_id: producer.producer_id,

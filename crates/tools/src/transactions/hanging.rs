@@ -47,7 +47,7 @@ async fn partitions(client: &Client, scope: &FindHanging) -> Result<Vec<TopicPar
     let mut partitions = Vec::new();
     for (name, topic) in &metadata.topics {
         if topic.error == ErrorCode::UnknownTopicOrPartition {
-            return Err(Failure::Said(format!("Topic '{name}' does not exist")));
+            return Err(Failure::Message(format!("Topic '{name}' does not exist")));
         }
         let here = topic.partitions.iter().filter(|p| scope.broker_id.is_none_or(|id| p.replicas.contains(&id)));
         partitions.extend(here.map(|partition| at(name, partition.index)));

@@ -59,7 +59,7 @@ pub fn run(arguments: &VerifiableProducerArguments) -> Result<ExitCode, Failure>
     let mut properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
     properties.set("acks", arguments.acks.as_ref());
     let (client, options) = properties.producer_options("verifiable-producer")?;
-    properties.refuse_transactions()?;
+    properties.reject_transactions()?;
     properties.warn_of_unused("the producer");
     block_on(async {
         let client = connect(&arguments.bootstrap_server, client).await?;

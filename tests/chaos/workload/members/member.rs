@@ -15,7 +15,7 @@ use raftsman_types::{ErrorCode, TopicPartition};
 use super::GroupContext;
 use super::membership::{MemberKind, Membership, check, exchange, is_lost};
 use crate::chaos::workload::hazards::Pause;
-use crate::chaos::workload::{GROUP, TOPIC, impatient, is_worth_a_try};
+use crate::chaos::workload::{GROUP, TOPIC, is_worth_a_try, short_timeout};
 
 const HEARTBEAT: Duration = Duration::from_millis(500);
 const COMMIT_EVERY: Duration = Duration::from_millis(250);
@@ -51,7 +51,7 @@ impl GroupMember {
     pub async fn run(group: GroupContext, pause: Pause) -> Result<(), String> {
         let kind = group.next_kind();
         while !group.is_stopped() {
-            let client = group.access.client(impatient()).map_err(|error| error.to_string())?;
+            let client = group.access.client(short_timeout()).map_err(|error| error.to_string())?;
             let now = Instant::now();
             let mut member = GroupMember {
                 group: group.clone(),
@@ -144,11 +144,11 @@ impl GroupMember {
             let floor = self.group.written.history().reads().floor();
             let asked = self.group.now();
             let committed = self.committed_offsets(&new).await?;
-            let answered = self.group.now();
+            let responded = self.group.now();
             let number = self.group.written.history().reads().begin(floor);
             for partition in new {
                 let next = committed.get(&partition).copied().unwrap_or(0);
-                self.group.ownership().found(partition, next, asked, answered);
+                self.group.ownership().found(partition, next, asked, responded);
                 self.readings.insert(partition, PartitionRead { number, next, committed: next });
             }
             self.consumer = None;
@@ -198,9 +198,9 @@ impl GroupMember {
         };
         let request = OffsetFetchRequest { groups: vec![group], require_stable: true, ..Default::default() };
         let coordinator = self.coordinator().await?;
-        let answer = exchange(&coordinator, &request, OFFSETS_VERSION).await?;
+        let response = exchange(&coordinator, &request, OFFSETS_VERSION).await?;
         let mut committed = BTreeMap::new();
-        for group in answer.groups {
+        for group in response.groups {
             check(group.error_code)?;
             for partition in group.topics.into_iter().flat_map(|topic| topic.partitions) {
                 check(partition.error_code)?;
@@ -232,17 +232,17 @@ impl GroupMember {
         };
         let coordinator = self.coordinator().await?;
         let asked = self.group.now();
-        let answer = exchange(&coordinator, &request, OFFSETS_VERSION).await?;
-        let answered = self.group.now();
+        let response = exchange(&coordinator, &request, OFFSETS_VERSION).await?;
+        let responded = self.group.now();
         self.commit_at = Instant::now() + COMMIT_EVERY;
         let mut result = Ok(());
-        for partition in answer.topics.into_iter().flat_map(|topic| topic.partitions) {
+        for partition in response.topics.into_iter().flat_map(|topic| topic.partitions) {
             let index = partition.partition_index;
             match (check(partition.error_code), offsets.get(&index), self.readings.get_mut(&index)) {
                 (Ok(()), Some(offset), Some(reading)) => {
                     reading.committed = *offset;
                     self.group.written.history().reads().commit(index, *offset);
-                    self.group.ownership().stored(index, *offset, asked, answered);
+                    self.group.ownership().stored(index, *offset, asked, responded);
                 }
                 (Ok(()), ..) => {}
                 (Err(error), ..) => result = Err(error),

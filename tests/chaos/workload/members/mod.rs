@@ -20,7 +20,7 @@ use raftsman_testkit::{Access, try_wait_until};
 
 use super::hazards::{MEMBERS, RunningMembers, sessions_of};
 use super::produce::{SentRecords, Writers};
-use super::{Coordinated, GROUP, Waits, Workload, WorkloadResult, ended, impatient, judge, read_back};
+use super::{Coordinated, GROUP, Waits, Workload, WorkloadResult, ended, judge, read_back, short_timeout};
 use member::GroupMember;
 use membership::Membership;
 pub use membership::{MemberKind, PARTITIONS};
@@ -28,7 +28,7 @@ use ownership::Ownership;
 
 /// The time between two records of a partition.
 const PACE: Duration = Duration::from_millis(100);
-const PATIENCE: Duration = Duration::from_secs(90);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// What the members of a group share.
 #[derive(Clone)]
@@ -72,15 +72,15 @@ impl GroupContext {
 
     /// Reads the committed offsets after all members have stopped.
     fn find_offsets(&self, runtime: &Handle) -> Result<(), String> {
-        let client = self.access.client(impatient()).map_err(|error| error.to_string())?;
+        let client = self.access.client(short_timeout()).map_err(|error| error.to_string())?;
         let asked = self.now();
         let committed = runtime.block_on(client.committed_offsets(GROUP));
         let committed = committed.map_err(|error| format!("the committed offsets cannot be read: {error}"))?;
-        let answered = self.now();
+        let responded = self.now();
         for partition in 0..PARTITIONS {
             let found = committed.iter().find(|(at, _)| at.partition == partition);
             let offset = found.map_or(0, |(_, committed)| committed.offset);
-            self.ownership().found(partition, offset, asked, answered);
+            self.ownership().found(partition, offset, asked, responded);
         }
         Ok(())
     }
@@ -147,10 +147,11 @@ impl Workload for MembersWorkload {
         let members = members.finish()?;
         let log = read_back(&runtime, &group.access, PARTITIONS)?;
         // If this fails, the verdict lists the records that were not read.
-        let read = try_wait_until("the group to read everything", PATIENCE, || written.history().reads().has_all(&log));
+        let read =
+            try_wait_until("the group to read everything", WAIT_TIMEOUT, || written.history().reads().has_all(&log));
         group.stop.store(true, Ordering::Relaxed);
         let mut faults: Vec<String> = read.err().into_iter().collect();
-        faults.extend(ended(&runtime, members, PATIENCE)?);
+        faults.extend(ended(&runtime, members, WAIT_TIMEOUT)?);
         group.find_offsets(&runtime)?;
         let (ownership, errors) = (group.ownership(), &group.errors);
         faults.extend(ownership.faults());

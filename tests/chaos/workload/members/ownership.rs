@@ -26,7 +26,7 @@ struct SeenCommit {
     partition: i32,
     offset: i64,
     asked: Duration,
-    answered: Duration,
+    responded: Duration,
 }
 
 /// The history of a group.
@@ -39,7 +39,7 @@ pub struct Ownership {
 
 impl Ownership {
     /// Records the answer to a member's join or heartbeat.
-    pub fn renewed(&mut self, before: &Membership, after: &Membership, asked: Duration, answered: Duration) {
+    pub fn renewed(&mut self, before: &Membership, after: &Membership, asked: Duration, responded: Duration) {
         for partition in &before.partitions {
             let is_its = |hold: &&mut OwnedPeriod| hold.member == before.member_id && hold.partition == *partition;
             if let Some(hold) = self.holds.iter_mut().rev().find(is_its) {
@@ -51,20 +51,20 @@ impl Ownership {
             if had_it && before.epoch == after.epoch {
                 continue;
             }
-            let from = if had_it { asked } else { answered };
+            let from = if had_it { asked } else { responded };
             let (member, partition) = (after.member_id.clone(), *partition);
             self.holds.push(OwnedPeriod { member, partition, epoch: after.epoch, from, until: from });
         }
     }
 
     /// An offset was committed.
-    pub fn stored(&mut self, partition: i32, offset: i64, asked: Duration, answered: Duration) {
-        self.stored.push(SeenCommit { partition, offset, asked, answered });
+    pub fn stored(&mut self, partition: i32, offset: i64, asked: Duration, responded: Duration) {
+        self.stored.push(SeenCommit { partition, offset, asked, responded });
     }
 
     /// A committed offset was read back; 0 if there was none.
-    pub fn found(&mut self, partition: i32, offset: i64, asked: Duration, answered: Duration) {
-        self.found.push(SeenCommit { partition, offset, asked, answered });
+    pub fn found(&mut self, partition: i32, offset: i64, asked: Duration, responded: Duration) {
+        self.found.push(SeenCommit { partition, offset, asked, responded });
     }
 
     /// The members that had partitions.
@@ -110,7 +110,9 @@ impl Ownership {
         let mut faults = Vec::new();
         for found in &self.found {
             let earlier = self.stored.iter().chain(&self.found).filter(|earlier| {
-                earlier.partition == found.partition && earlier.answered <= found.asked && earlier.offset > found.offset
+                earlier.partition == found.partition
+                    && earlier.responded <= found.asked
+                    && earlier.offset > found.offset
             });
             if let Some(earlier) = earlier.max_by_key(|earlier| earlier.offset) {
                 faults.push(format!("a committed offset went back: {earlier:?}, then {found:?}"));
@@ -175,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_was_read_late_proves_nothing() {
+    fn a_response_that_was_read_late_proves_nothing() {
         let mut history = history(&["b 2 0", "b 2 0", "b 2 0"]);
         // Read by a member that had been removed before `b` got the partition.
         history.renewed(&Membership::default(), &membership("a", 1, &[0]), at(0), at(2));

@@ -52,7 +52,7 @@ impl Ledger {
     }
 
     /// Records that an acknowledgement was refused.
-    pub fn refused(&mut self, record_id: RecordId, hold: &HeldPeriod) {
+    pub fn rejected(&mut self, record_id: RecordId, hold: &HeldPeriod) {
         self.doubtful.remove(&(record_id, hold.member));
     }
 
@@ -113,7 +113,7 @@ mod tests {
         let hold = HeldPeriod { member: 2, from, until, said: Acknowledgement::Accept };
         ledger.said((0, 7), &hold);
         assert!(ledger.has((0, 7)), "the member may have died");
-        ledger.refused((0, 7), &hold);
+        ledger.rejected((0, 7), &hold);
         assert!(!ledger.has((0, 7)));
     }
 

@@ -20,7 +20,8 @@ use raftsman_testkit::{Access, try_wait_until};
 use super::hazards::{self, Pause, RunningMembers, sessions_of};
 use super::produce::{PACE, SentRecords, Writers};
 use super::{
-    Coordinated, PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, ended, impatient, judge, read_back, until_stopped,
+    Coordinated, PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, ended, judge, read_back, short_timeout,
+    until_stopped,
 };
 use ledger::{HeldPeriod, Ledger, RecordId};
 
@@ -28,7 +29,7 @@ const GROUP: &str = "workers";
 /// How many members there are without hazards.
 const MEMBERS: usize = 6;
 const POLL: Duration = Duration::from_millis(100);
-const PATIENCE: Duration = Duration::from_secs(90);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 /// After this many polls a member leaves and rejoins, without acknowledging its last records.
 const POLLS: usize = 40;
 /// The lock duration if members are paused. It is shorter than a pause.
@@ -85,14 +86,14 @@ impl QueueWorkload {
 
 /// Waits until the group has finished all records, also those whose holders are gone.
 fn wait_for_the_end(runtime: &Handle, access: &Access) -> Result<(), String> {
-    let client = access.client(impatient()).map_err(|error| error.to_string())?;
+    let client = access.client(short_timeout()).map_err(|error| error.to_string())?;
     let mut offsets = None;
     let is_at_end = || {
         offsets = runtime.block_on(client.share_offsets(GROUP)).ok();
         let is_done = |offset: &ShareOffset| offset.lag == Some(0);
         offsets.as_ref().is_some_and(|all| all.len() == PARTITIONS as usize && all.values().all(is_done))
     };
-    try_wait_until("the share group to finish all records", PATIENCE, is_at_end)
+    try_wait_until("the share group to finish all records", WAIT_TIMEOUT, is_at_end)
         .map_err(|error| format!("{error}: {offsets:?}"))
 }
 
@@ -128,11 +129,11 @@ impl Workload for QueueWorkload {
             let ledger = lock(&self.ledger);
             log.iter().all(|found| ledger.has((found.partition, found.offset)))
         };
-        let processed = try_wait_until("the share group to process everything", PATIENCE, is_processed);
+        let processed = try_wait_until("the share group to process everything", WAIT_TIMEOUT, is_processed);
         let processed = processed.and_then(|()| wait_for_the_end(&self.runtime, &self.access));
         self.stop.store(true, Ordering::Relaxed);
         let mut faults: Vec<String> = processed.err().into_iter().collect();
-        faults.extend(ended(&self.runtime, members, PATIENCE)?);
+        faults.extend(ended(&self.runtime, members, WAIT_TIMEOUT)?);
         let ledger = lock(&self.ledger);
         let left_out = log.iter().filter(|found| !ledger.has((found.partition, found.offset)));
         faults.extend(left_out.take(5).map(|found| format!("nobody has processed {found:?}")));
@@ -166,7 +167,7 @@ impl QueueWorker {
     }
 
     async fn process(&self) -> Result<(), ClientError> {
-        let client = self.access.connect(impatient()).await?;
+        let client = self.access.connect(short_timeout()).await?;
         let options = ShareOptions { group_id: GROUP.to_owned(), max_wait: POLL, max_records: 50, is_strict: false };
         let mut consumer = ShareConsumer::new(client, vec![TOPIC.into()], options);
         let number = lock(&self.ledger).number();
@@ -210,7 +211,7 @@ impl QueueWorker {
             match settled.error {
                 None => ledger.stored(record_id, hold),
                 // Others have the record.
-                Some(error) if error.code() == Some(ErrorCode::InvalidRecordState) => ledger.refused(record_id, &hold),
+                Some(error) if error.code() == Some(ErrorCode::InvalidRecordState) => ledger.rejected(record_id, &hold),
                 Some(_) => {}
             }
         }

@@ -23,8 +23,8 @@ pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) 
     let asked = ask(state, caller, &request, CREATE_TOPICS_VERSION, CREATE_TIMEOUT).await;
     let response = match asked {
         Ok(Ok(response)) => response,
-        Ok(Err(refusal)) => {
-            tracing::warn!(topics = ?names, "auto-creation of topics failed: {}", refusal.message.as_deref().unwrap_or_default());
+        Ok(Err(rejection)) => {
+            tracing::warn!(topics = ?names, "auto-creation of topics failed: {}", rejection.message.as_deref().unwrap_or_default());
             return;
         }
         Err(error) => {

@@ -21,7 +21,10 @@ pub(super) struct NewValue<'a> {
 
 /// The first refusal among these values, if any. Only a broker knows its own log directories, so it
 /// checks them. Controllers only allow taking directories off the list.
-pub(super) fn refused<'a>(ctx: &Context<impl Node>, mut values: impl Iterator<Item = NewValue<'a>>) -> Option<Outcome> {
+pub(super) fn rejected<'a>(
+    ctx: &Context<impl Node>,
+    mut values: impl Iterator<Item = NewValue<'a>>,
+) -> Option<Outcome> {
     let node = &*ctx.state;
     values.find_map(|new| {
         if new.resource_type != ConfigResourceType::Broker.code() || new.key != KEY {
@@ -34,7 +37,7 @@ pub(super) fn refused<'a>(ctx: &Context<impl Node>, mut values: impl Iterator<It
             Operation::AlterConfigs,
             Resource::Cluster,
         ) {
-            return Some(Outcome::of(Resource::Cluster.refusal(), Resource::Cluster.refusal_message()));
+            return Some(Outcome::of(Resource::Cluster.rejection(), Resource::Cluster.rejection_message()));
         }
         let cordoned = CordonedLogDirs::parse(new.value);
         match node.is_controller() {

@@ -10,17 +10,17 @@ use raftsman_protocol::messages::describe_client_quotas::{
 use raftsman_types::ErrorCode;
 
 use crate::api::admin::forward::Outcome;
-use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
+use crate::api::authorize::{CLUSTER_REJECTION, rejectable};
 use crate::api::{CloseReason, Context};
 
 const MATCH_EXACT: i8 = 0;
 const MATCH_DEFAULT: i8 = 1;
 const MATCH_SPECIFIED: i8 = 2;
 
-refusable!(
+rejectable!(
     DescribeClientQuotasRequest,
     Cluster,
-    DescribeClientQuotasResponse { error_message: Some(CLUSTER_REFUSAL.into()), entries: None }
+    DescribeClientQuotasResponse { error_message: Some(CLUSTER_REJECTION.into()), entries: None }
 );
 
 /// Checks the filter and returns what it matches.

@@ -11,11 +11,11 @@ use raftsman_protocol::messages::describe_log_dirs::{
 };
 use raftsman_types::{ErrorCode, TopicIdPartition};
 
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 use raftsman_replica::DirectoryDescription;
 
-refusable!(DescribeLogDirsRequest, Cluster, DescribeLogDirsResponse {});
+rejectable!(DescribeLogDirsRequest, Cluster, DescribeLogDirsResponse {});
 
 /// Describes every directory, even those without any of the replicas.
 pub async fn handle(

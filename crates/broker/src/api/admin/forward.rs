@@ -19,15 +19,15 @@ use tokio::time::Instant;
 use crate::api::{CloseReason, Context, Node};
 use crate::cluster::{ControllerClient, ForwardOutcome};
 
-const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);
-const LONGEST_TIMEOUT: Duration = Duration::from_secs(300);
+const MIN_TIMEOUT: Duration = Duration::from_secs(1);
+const MAX_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A request that the active controller decides.
 pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
     fn timeout_ms(&self) -> i32;
 
     /// The response for these results. There is one for each item of the request, in order.
-    fn answered(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
+    fn responded(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
 
     /// The reason if this node does not even forward the request.
     fn forbidden(&self, _ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
@@ -70,16 +70,16 @@ pub(crate) async fn forward<R: Forwarded>(
     version: i16,
 ) -> Result<R::Response, CloseReason> {
     let asked = Duration::from_millis(u64::try_from(request.timeout_ms()).unwrap_or(0));
-    let timeout = asked.clamp(SHORTEST_TIMEOUT, LONGEST_TIMEOUT);
-    let answer = match request.forbidden(ctx, version) {
-        Some(refusal) => Err(refusal),
+    let timeout = asked.clamp(MIN_TIMEOUT, MAX_TIMEOUT);
+    let reply = match request.forbidden(ctx, version) {
+        Some(rejection) => Err(rejection),
         None => ask(&*ctx.state, &ctx.caller, &request, version, timeout).await?,
     };
-    match answer {
+    match reply {
         Ok(response) => Ok(response),
-        Err(refusal) => {
-            tracing::info!(client = %ctx.peer.address, request = %R::KEY, "not done: {}", refusal.message.as_deref().unwrap_or_default());
-            Ok(request.answered(version, &mut repeat(refusal.result())))
+        Err(rejection) => {
+            tracing::info!(client = %ctx.peer.address, request = %R::KEY, "not done: {}", rejection.message.as_deref().unwrap_or_default());
+            Ok(request.responded(version, &mut repeat(rejection.result())))
         }
     }
 }
@@ -98,14 +98,14 @@ pub(crate) async fn ask<R: Forwarded>(
     let deadline = Instant::now() + timeout;
     let needs_authorizer = match needs_authorizer(&state.config().authorizer, &state.metadata().load(), caller) {
         Ok(is_needed) => is_needed,
-        Err(refusal) => return Ok(Err(refusal)),
+        Err(rejection) => return Ok(Err(rejection)),
     };
     let (response, metadata_version) =
         match ask_controller(state.controller(), caller, needs_authorizer, request, version, timeout).await? {
-            Ok(answered) => answered,
-            Err(refusal) => return Ok(Err(refusal)),
+            Ok(responded) => responded,
+            Err(rejection) => return Ok(Err(rejection)),
         };
-    let left = deadline.saturating_duration_since(Instant::now()).max(SHORTEST_TIMEOUT);
+    let left = deadline.saturating_duration_since(Instant::now()).max(MIN_TIMEOUT);
     if !state.metadata().wait_for_version(metadata_version, left).await {
         tracing::warn!(metadata_version, "a change is committed, but this broker's metadata lags behind it");
     }
@@ -166,7 +166,7 @@ pub(in crate::api) async fn ask_controller<R: Forwarded>(
         Err(error) => return Ok(Err(Outcome::of(error.error_code(), error.to_string()))),
     };
     match outcome {
-        ForwardOutcome::Answered(reply) => {
+        ForwardOutcome::HandlerResponse(reply) => {
             match i16::try_from(reply.error_code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code) {
                 ErrorCode::None => {}
                 ErrorCode::UnsupportedVersion => return Err(CloseReason::because(reply.error_message)),
@@ -180,7 +180,7 @@ pub(in crate::api) async fn ask_controller<R: Forwarded>(
         ForwardOutcome::Released(reply) => {
             let missing =
                 Outcome::of(ErrorCode::UnknownServerError, "The controller returned no result for this item.").result();
-            let response = request.answered(version, &mut reply.results.into_iter().chain(repeat(missing)));
+            let response = request.responded(version, &mut reply.results.into_iter().chain(repeat(missing)));
             Ok(Ok((response, reply.version)))
         }
         ForwardOutcome::NotServed => {

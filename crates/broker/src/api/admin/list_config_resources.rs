@@ -7,7 +7,7 @@ use raftsman_protocol::messages::list_config_resources::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::cluster_view::ClusterView;
 use crate::api::{CloseReason, Context};
 
@@ -19,7 +19,7 @@ const ALL_TYPES: &[ConfigResourceType] = &[
     ConfigResourceType::Group,
 ];
 
-refusable!(ListConfigResourcesRequest, Cluster, ListConfigResourcesResponse {});
+rejectable!(ListConfigResourcesRequest, Cluster, ListConfigResourcesResponse {});
 
 /// Answers from the cached image. Lists all types unless the client names some.
 pub async fn handle(
@@ -27,10 +27,10 @@ pub async fn handle(
     request: ListConfigResourcesRequest,
     version: i16,
 ) -> Result<ListConfigResourcesResponse, CloseReason> {
-    let refused = |code: ErrorCode| ListConfigResourcesResponse { error_code: code.code(), ..Default::default() };
+    let rejected = |code: ErrorCode| ListConfigResourcesResponse { error_code: code.code(), ..Default::default() };
     let named: Option<Vec<ConfigResourceType>> =
         request.resource_types.iter().map(|code| ConfigResourceType::from_code(*code)).collect();
-    let Some(named) = named else { return Ok(refused(ErrorCode::UnsupportedVersion)) };
+    let Some(named) = named else { return Ok(rejected(ErrorCode::UnsupportedVersion)) };
     let types = match version {
         // In version 0 this request was ListClientMetricsResources.
         0 => &[ConfigResourceType::ClientMetrics],

@@ -10,14 +10,14 @@ use raftsman_protocol::messages::list_partition_reassignments::{
     OngoingTopicReassignment,
 };
 
-use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
+use crate::api::authorize::{CLUSTER_REJECTION, rejectable};
 use crate::api::cluster_view::node_ids;
 use crate::api::{CloseReason, Context, Node};
 
-refusable!(
+rejectable!(
     ListPartitionReassignmentsRequest,
     Cluster,
-    ListPartitionReassignmentsResponse { error_message: Some(CLUSTER_REFUSAL.into()) }
+    ListPartitionReassignmentsResponse { error_message: Some(CLUSTER_REJECTION.into()) }
 );
 
 /// Answers from the cached image. As in Kafka, unknown partitions are left out.

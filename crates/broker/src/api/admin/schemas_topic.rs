@@ -13,36 +13,36 @@ use super::forward::Outcome;
 use crate::api::{Context, Node};
 use crate::schemas::protector;
 
-pub(super) fn refused_deletion(
+pub(super) fn rejected_deletion(
     ctx: &Context<impl Node>,
     topics: &[DeleteTopicState],
     code: ErrorCode,
 ) -> Option<Outcome> {
     let id = ctx.state.metadata().load().topic_by_name(TOPIC)?.id;
     let is_named = topics.iter().any(|topic| topic.name.as_deref() == Some(TOPIC) || TopicId(topic.topic_id) == id);
-    refused(ctx, is_named, code, "cannot be deleted")
+    rejected(ctx, is_named, code, "cannot be deleted")
 }
 
-pub(super) fn refused_partitions(ctx: &Context<impl Node>, request: &CreatePartitionsRequest) -> Option<Outcome> {
+pub(super) fn rejected_partitions(ctx: &Context<impl Node>, request: &CreatePartitionsRequest) -> Option<Outcome> {
     let is_named = request.topics.iter().any(|topic| &*topic.name == TOPIC);
-    refused(ctx, is_named, ErrorCode::PolicyViolation, "needs exactly one partition")
+    rejected(ctx, is_named, ErrorCode::PolicyViolation, "needs exactly one partition")
 }
 
 /// For the request that deletes all settings that it does not name.
-pub(super) fn refused_replacement(ctx: &Context<impl Node>, request: &AlterConfigsRequest) -> Option<Outcome> {
+pub(super) fn rejected_replacement(ctx: &Context<impl Node>, request: &AlterConfigsRequest) -> Option<Outcome> {
     let mut resources = request.resources.iter().filter(|it| is_topic(it.resource_type, &it.resource_name));
     let is_harmful = resources.any(|resource| {
         !resource.configs.iter().any(|it| &*it.name == CLEANUP_POLICY.name() && is_compact(it.value.as_deref()))
     });
-    refused(ctx, is_harmful, ErrorCode::PolicyViolation, "needs cleanup.policy=compact")
+    rejected(ctx, is_harmful, ErrorCode::PolicyViolation, "needs cleanup.policy=compact")
 }
 
-pub(super) fn refused_settings(ctx: &Context<impl Node>, request: &IncrementalAlterConfigsRequest) -> Option<Outcome> {
+pub(super) fn rejected_settings(ctx: &Context<impl Node>, request: &IncrementalAlterConfigsRequest) -> Option<Outcome> {
     const SET: i8 = 0;
     let resources = request.resources.iter().filter(|it| is_topic(it.resource_type, &it.resource_name));
     let mut changes = resources.flat_map(|resource| &resource.configs).filter(|it| &*it.name == CLEANUP_POLICY.name());
     let is_harmful = changes.any(|change| change.config_operation != SET || !is_compact(change.value.as_deref()));
-    refused(ctx, is_harmful, ErrorCode::PolicyViolation, "needs cleanup.policy=compact")
+    rejected(ctx, is_harmful, ErrorCode::PolicyViolation, "needs cleanup.policy=compact")
 }
 
 fn is_topic(resource_type: i8, name: &str) -> bool {
@@ -53,7 +53,7 @@ fn is_compact(policy: Option<&str>) -> bool {
     policy.is_some_and(|policy| policy.trim() == "compact")
 }
 
-fn refused(ctx: &Context<impl Node>, is_harmful: bool, code: ErrorCode, why: &str) -> Option<Outcome> {
+fn rejected(ctx: &Context<impl Node>, is_harmful: bool, code: ErrorCode, why: &str) -> Option<Outcome> {
     let broker = protector(TOPIC, &ctx.state.metadata().load(), ctx.state.config())?;
     is_harmful.then(|| {
         let remedy = format!("leave it out, or first set schema.registry.listener=none on broker {broker}");

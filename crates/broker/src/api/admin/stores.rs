@@ -20,7 +20,7 @@ pub(super) struct Changes<'a> {
 
 /// The refusal if this broker could not use the stores. Only the broker can read its files. It
 /// blocks while it does, and does so once for a request.
-pub(super) fn refused<'a>(ctx: &Context<impl Node>, mut all: impl Iterator<Item = Changes<'a>>) -> Option<Outcome> {
+pub(super) fn rejected<'a>(ctx: &Context<impl Node>, mut all: impl Iterator<Item = Changes<'a>>) -> Option<Outcome> {
     let config = ctx.state.config();
     let (stores, own_id) = (config.stores.as_ref()?, config.node_id.to_string());
     let changes = all.find(|c| c.resource_type == ConfigResourceType::Broker.code() && c.resource == own_id)?;

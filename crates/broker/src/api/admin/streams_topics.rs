@@ -31,7 +31,7 @@ pub(crate) fn creator(
             let group = asked.group_id.clone();
             let failure = match needs_authorizer {
                 Ok(needs_authorizer) => create(&controller, &asked.creator, asked.topics, needs_authorizer).await,
-                Err(refusal) => Some(reason(refusal)),
+                Err(rejection) => Some(reason(rejection)),
             };
             if let Some(why) = &failure {
                 tracing::warn!(%group, "topics that the group needs cannot be created: {why}");
@@ -57,10 +57,10 @@ async fn create(
     needs_authorizer: bool,
 ) -> Option<String> {
     let request = CreateTopicsRequest { topics, ..Default::default() };
-    let answer = ask_controller(controller, creator, needs_authorizer, &request, CREATE_TOPICS_VERSION, TIMEOUT);
-    let response = match answer.await {
+    let reply = ask_controller(controller, creator, needs_authorizer, &request, CREATE_TOPICS_VERSION, TIMEOUT);
+    let response = match reply.await {
         Ok(Ok((response, _))) => response,
-        Ok(Err(refusal)) => return Some(reason(refusal)),
+        Ok(Err(rejection)) => return Some(reason(rejection)),
         Err(error) => return Some(error.to_string()),
     };
     let is_missing = |code: i16| code != ErrorCode::None.code() && code != ErrorCode::TopicAlreadyExists.code();
@@ -72,6 +72,6 @@ async fn create(
     })
 }
 
-fn reason(refusal: Outcome) -> String {
-    refusal.message.map_or_else(|| refusal.code.name().to_owned(), String::from)
+fn reason(rejection: Outcome) -> String {
+    rejection.message.map_or_else(|| rejection.code.name().to_owned(), String::from)
 }

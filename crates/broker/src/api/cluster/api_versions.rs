@@ -25,7 +25,7 @@ pub async fn handle(
     if version >= 3
         && !(is_software_name(&request.client_software_name) && is_software_name(&request.client_software_version))
     {
-        return Ok(refusal(ErrorCode::InvalidRequest));
+        return Ok(rejection(ErrorCode::InvalidRequest));
     }
     if version >= 3 {
         let software = [&request.client_software_name, &request.client_software_version].map(|text| Arc::from(&**text));
@@ -38,7 +38,7 @@ pub async fn handle(
     let other_node = request.node_id != -1 && request.node_id != ctx.state.config().node_id.0;
     // The client expected another node or cluster at this address (KIP-1242).
     if other_cluster || other_node {
-        return Ok(refusal(ErrorCode::RebootstrapRequired));
+        return Ok(rejection(ErrorCode::RebootstrapRequired));
     }
     Ok(table(&*ctx.state, version))
 }
@@ -47,10 +47,10 @@ pub async fn handle(
 /// versions of ApiVersions, so that the client can ask again (KIP-511).
 pub(crate) fn unsupported_version(min_version: i16, max_version: i16) -> ApiVersionsResponse {
     let api_keys = vec![api_version(ApiKey::ApiVersions, min_version, max_version)];
-    ApiVersionsResponse { api_keys, ..refusal(ErrorCode::UnsupportedVersion) }
+    ApiVersionsResponse { api_keys, ..rejection(ErrorCode::UnsupportedVersion) }
 }
 
-fn refusal(code: ErrorCode) -> ApiVersionsResponse {
+fn rejection(code: ErrorCode) -> ApiVersionsResponse {
     ApiVersionsResponse { error_code: code.code(), ..Default::default() }
 }
 

@@ -20,8 +20,8 @@ pub async fn handle(
     request: DescribeClusterRequest,
     _version: i16,
 ) -> Result<DescribeClusterResponse, CloseReason> {
-    if let Some(refusal) = check_endpoint_type(&request, BROKERS) {
-        return Ok(refusal);
+    if let Some(rejection) = check_endpoint_type(&request, BROKERS) {
+        return Ok(rejection);
     }
     let image = ctx.state.metadata.load();
     let view = ClusterView::new(ctx, &image);
@@ -53,15 +53,15 @@ pub async fn handle(
 pub(crate) fn check_endpoint_type(request: &DescribeClusterRequest, own: i8) -> Option<DescribeClusterResponse> {
     let name_of = |wanted: i8| ENDPOINT_TYPES.iter().find(|(code, _)| *code == wanted).map(|(_, name)| *name);
     let Some(wanted) = name_of(request.endpoint_type) else {
-        return Some(refused(ErrorCode::UnsupportedEndpointType, "Unsupported endpoint type"));
+        return Some(rejected(ErrorCode::UnsupportedEndpointType, "Unsupported endpoint type"));
     };
     let own = name_of(own).filter(|own| *own != wanted)?;
     let message =
         format!("The request was sent to an endpoint of type {own}, but we wanted an endpoint of type {wanted}");
-    Some(refused(ErrorCode::MismatchedEndpointType, message))
+    Some(rejected(ErrorCode::MismatchedEndpointType, message))
 }
 
-pub(crate) fn refused(code: ErrorCode, message: impl Into<String>) -> DescribeClusterResponse {
+pub(crate) fn rejected(code: ErrorCode, message: impl Into<String>) -> DescribeClusterResponse {
     let error_message = Some(Str::from(message.into()));
     DescribeClusterResponse { error_code: code.code(), error_message, ..Default::default() }
 }

@@ -14,7 +14,7 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
 /// The most entries in each list of the response. The counts include the others.
-const LISTED_MAX: usize = 100;
+const MAX_LISTED: usize = 100;
 
 pub async fn handle(
     ctx: &Context,
@@ -32,7 +32,7 @@ pub async fn handle(
     let hidden = topics.filter(|topic| !ctx.permits(Operation::Describe, Resource::Topic(&topic.name)));
     let ages: Option<Vec<Duration>> = scrub.directories.iter().map(|directory| directory.age).collect();
     let millis = |duration: Option<Duration>| duration.map_or(-1, |duration| duration.as_millis() as i64);
-    let quarantined = status.quarantine.iter().take(LISTED_MAX);
+    let quarantined = status.quarantine.iter().take(MAX_LISTED);
     Ok(DescribeIntegrityResponse {
         node_id: ctx.state.config.node_id.0,
         hidden_topics: hidden.count() as i32,
@@ -42,7 +42,7 @@ pub async fn handle(
         found_count: status.found as i64,
         repaired_count: status.repaired as i64,
         corrupt_count: status.findings.len() as i32,
-        corrupt_ranges: status.findings.iter().take(LISTED_MAX).map(describe).collect(),
+        corrupt_ranges: status.findings.iter().take(MAX_LISTED).map(describe).collect(),
         quarantined_count: status.quarantine.len() as i32,
         quarantined_bytes: status.quarantine.iter().map(|entry| entry.bytes as i64).sum(),
         quarantined_paths: quarantined.map(|entry| entry.path.display().to_string().into()).collect(),

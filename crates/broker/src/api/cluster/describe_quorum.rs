@@ -13,7 +13,7 @@ use raftsman_rpc::controller::{DescribeQuorumReply, QuorumMember};
 use raftsman_settings::node;
 use raftsman_types::{BrokerId, ErrorCode, Uuid, WallTime};
 
-use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
+use crate::api::authorize::{CLUSTER_REJECTION, rejectable};
 use crate::api::{CloseReason, Context, Node};
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
@@ -22,7 +22,7 @@ const DIRECTORIES_AND_NODES_FROM: i16 = 2;
 /// How long a response waits for this node to apply the metadata up to the reported high watermark.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
-refusable!(DescribeQuorumRequest, Cluster, DescribeQuorumResponse { error_message: Some(CLUSTER_REFUSAL.into()) });
+rejectable!(DescribeQuorumRequest, Cluster, DescribeQuorumResponse { error_message: Some(CLUSTER_REJECTION.into()) });
 
 /// Asks the active controller, because the others do not know the members' progress.
 pub async fn handle(
@@ -35,7 +35,7 @@ pub async fn handle(
     }
     let quorum = match ctx.state.controller().describe_quorum().await {
         Ok(quorum) => quorum,
-        Err(error) => return Ok(refused(error.error_code(), error.to_string())),
+        Err(error) => return Ok(rejected(error.error_code(), error.to_string())),
     };
     // The client's next Metadata request then gets a current view. A node that lags still responds,
     // because operators use this request to investigate lag.
@@ -68,7 +68,7 @@ fn has_list_of_voters(ctx: &Context<impl Node>) -> bool {
     node::CONTROLLER_QUORUM_VOTERS.set_in(&ctx.state.config().raw).is_some_and(|voters| !voters.is_empty())
 }
 
-fn refused(code: ErrorCode, message: impl Into<String>) -> DescribeQuorumResponse {
+fn rejected(code: ErrorCode, message: impl Into<String>) -> DescribeQuorumResponse {
     let error_message = Some(Str::from(message.into()));
     DescribeQuorumResponse { error_code: code.code(), error_message, ..Default::default() }
 }
@@ -121,7 +121,7 @@ fn controller(member: &QuorumMember, quorum: &DescribeQuorumReply, now_ms: i64) 
             0 => -1,
             _ => version(quorum.metadata_version.saturating_sub(behind)),
         },
-        last_fetch_timestamp: time(member.ms_since_answer),
+        last_fetch_timestamp: time(member.ms_since_response),
         last_caught_up_timestamp: time(member.ms_since_caught_up),
     }
 }
@@ -162,7 +162,8 @@ fn observers(image: &MetadataImage, quorum: &DescribeQuorumReply) -> Vec<Replica
 /// good. The limit is Kafka's.
 fn is_forgotten(member: &QuorumMember, quorum: &DescribeQuorumReply) -> bool {
     const FORGOTTEN_AFTER_MS: u64 = 300_000;
-    Some(member.node_id) != quorum.active_controller && member.ms_since_answer.is_none_or(|ms| ms > FORGOTTEN_AFTER_MS)
+    Some(member.node_id) != quorum.active_controller
+        && member.ms_since_response.is_none_or(|ms| ms > FORGOTTEN_AFTER_MS)
 }
 
 fn observer(id: BrokerId, quorum: &DescribeQuorumReply, now_ms: i64) -> ReplicaState {
@@ -209,7 +210,7 @@ mod tests {
     fn positions_are_told_as_distances_from_the_leader() {
         let member =
             |node_id, last_log_index| QuorumMember { node_id, last_log_index, voter: true, ..Default::default() };
-        let lagging = QuorumMember { ms_since_answer: Some(7), ms_since_caught_up: Some(300), ..member(1, 90) };
+        let lagging = QuorumMember { ms_since_response: Some(7), ms_since_caught_up: Some(300), ..member(1, 90) };
         let members = vec![lagging, member(2, 100), member(3, 0)];
         let quorum =
             DescribeQuorumReply { active_controller: Some(2), metadata_version: 80, members, ..Default::default() };
@@ -222,7 +223,7 @@ mod tests {
 
     #[test]
     fn controllers_without_a_vote_are_observers_until_they_are_forgotten() {
-        let learner = |node_id, ms_since_answer| QuorumMember { node_id, ms_since_answer, ..Default::default() };
+        let learner = |node_id, ms_since_response| QuorumMember { node_id, ms_since_response, ..Default::default() };
         let members = vec![
             QuorumMember { node_id: 1, voter: true, ..Default::default() },
             learner(2, Some(10)),

@@ -19,7 +19,7 @@ use crate::api::metadata_lag::await_new_topics;
 use crate::api::{CloseReason, Context};
 
 /// `max.request.partition.size.limit`.
-const MOST_PARTITIONS: usize = 2000;
+const MAX_PARTITIONS: usize = 2000;
 
 /// Answers from the cached image, after new topics are in it. Topics are sorted by name.
 pub async fn handle(
@@ -37,7 +37,7 @@ pub async fn handle(
         Some(cursor) => (cursor.topic_name.clone(), cursor.partition_index),
         None => (Str::default(), 0),
     };
-    let limit = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, MOST_PARTITIONS);
+    let limit = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, MAX_PARTITIONS);
     let mut page = Page { ctx, view: ClusterView::new(ctx, &image), left: limit, topics: Vec::new(), next: None };
     let asked: BTreeSet<&str> = request.topics.iter().map(|topic| topic.name.as_str()).collect();
     let from = (Bound::Included(from_topic.as_str()), Bound::Unbounded);

@@ -14,7 +14,7 @@ const AGE_OF_A_REFRESH: Duration = Duration::from_secs(1);
 /// already noticed. A killed process needs some tens of milliseconds to close its connections.
 const GLANCE: Duration = Duration::from_millis(40);
 /// How long a refresh may wait for the next leader if this broker has lost the last one as well.
-const PATIENCE: Duration = Duration::from_millis(600);
+const WAIT_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// Delays the metadata for a client that asks about these topics again.
 ///
@@ -35,9 +35,9 @@ pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, T
     }
     loop {
         let now = leaders(&image, topics);
-        let lost = |id: BrokerId| id != this_broker && ctx.state.controller.lost_within(id, PATIENCE);
+        let lost = |id: BrokerId| id != this_broker && ctx.state.controller.lost_within(id, WAIT_TIMEOUT);
         let is_stale = now.iter().any(|(leader, _)| lost(*leader));
-        let limit = if is_stale { PATIENCE } else { GLANCE };
+        let limit = if is_stale { WAIT_TIMEOUT } else { GLANCE };
         if asked_at.elapsed() >= limit || (!is_stale && now != before) {
             return image;
         }

@@ -49,10 +49,10 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         image = await_fresh_leaders(ctx, &named).await;
     }
     let view = ClusterView::new(ctx, &image);
-    let answer =
+    let response =
         TopicDescriber { ctx, view: &view, version, creates, operations: request.include_topic_authorized_operations };
     let topics = match wanted {
-        None => image.topic_ids.values().filter_map(|id| image.topic(*id)).filter_map(|t| answer.listed(t)).collect(),
+        None => image.topic_ids.values().filter_map(|id| image.topic(*id)).filter_map(|t| response.listed(t)).collect(),
         Some(wanted) => {
             let mut seen = HashSet::with_capacity(wanted.len());
             // If a request has an id, its name is ignored, also when repeated topics are removed.
@@ -61,7 +61,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
                 false => (None, topic.topic_id),
             };
             let once = wanted.into_iter().filter(|topic| seen.insert(key(topic)));
-            once.map(|topic| answer.asked(&image, topic)).collect()
+            once.map(|topic| response.asked(&image, topic)).collect()
         }
     };
     let cluster_authorized_operations =
@@ -139,27 +139,27 @@ impl TopicDescriber<'_> {
                 let name = if self.version >= NULL_NAME_FROM { None } else { Some(Str::default()) };
                 let code =
                     if found.is_some() { ErrorCode::TopicAuthorizationFailed } else { ErrorCode::UnknownTopicId };
-                refused(code, name, TopicId(topic.topic_id))
+                rejected(code, name, TopicId(topic.topic_id))
             }
         }
     }
 
     fn asked_by_name(&self, image: &MetadataImage, name: Option<Str>) -> MetadataResponseTopic {
-        let Some(name) = name else { return refused(ErrorCode::InvalidRequest, Some(Str::default()), TopicId::ZERO) };
+        let Some(name) = name else { return rejected(ErrorCode::InvalidRequest, Some(Str::default()), TopicId::ZERO) };
         if !self.ctx.is_authorized(Operation::Describe, Resource::Topic(&name)) {
-            return refused(ErrorCode::TopicAuthorizationFailed, Some(name), TopicId::ZERO);
+            return rejected(ErrorCode::TopicAuthorizationFailed, Some(name), TopicId::ZERO);
         }
         match image.topic_by_name(&name) {
             Some(topic) => self.describe(topic),
             None if self.creates && !may_create(self.ctx, &name) => {
-                refused(ErrorCode::TopicAuthorizationFailed, Some(name), TopicId::ZERO)
+                rejected(ErrorCode::TopicAuthorizationFailed, Some(name), TopicId::ZERO)
             }
             None if validate_topic_name(&name).is_err() => {
-                refused(ErrorCode::InvalidTopicException, Some(name), TopicId::ZERO)
+                rejected(ErrorCode::InvalidTopicException, Some(name), TopicId::ZERO)
             }
             None => MetadataResponseTopic {
                 topic_authorized_operations: self.operations(&name),
-                ..refused(ErrorCode::UnknownTopicOrPartition, Some(name), TopicId::ZERO)
+                ..rejected(ErrorCode::UnknownTopicOrPartition, Some(name), TopicId::ZERO)
             },
         }
     }
@@ -197,7 +197,7 @@ impl TopicDescriber<'_> {
     }
 }
 
-fn refused(code: ErrorCode, name: Option<Str>, id: TopicId) -> MetadataResponseTopic {
+fn rejected(code: ErrorCode, name: Option<Str>, id: TopicId) -> MetadataResponseTopic {
     let is_internal = name.as_deref().is_some_and(is_internal_topic);
     MetadataResponseTopic { error_code: code.code(), name, topic_id: id.0, is_internal, ..Default::default() }
 }

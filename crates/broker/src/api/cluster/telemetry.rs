@@ -12,7 +12,7 @@ use raftsman_records::Compression;
 use raftsman_types::{ErrorCode, Uuid};
 
 use crate::api::{CloseReason, Context};
-use crate::telemetry::{REPORT_BYTES_MAX, ReportingClient, Subscription};
+use crate::telemetry::{MAX_REPORT_BYTES, ReportingClient, Subscription};
 
 /// The codecs that reports may use, the best first.
 const CODECS: [Compression; 4] = [Compression::Zstd, Compression::Lz4, Compression::Gzip, Compression::Snappy];
@@ -31,7 +31,7 @@ pub async fn subscriptions(
         subscription_id: wanted.id,
         accepted_compression_types: CODECS.iter().map(|codec| codec.id().cast_signed()).collect(),
         push_interval_ms: wanted.interval.as_millis() as i32,
-        telemetry_max_bytes: REPORT_BYTES_MAX as i32,
+        telemetry_max_bytes: MAX_REPORT_BYTES as i32,
         // Prometheus wants sums since the start, not since the last report.
         delta_temporality: false,
         requested_metrics: wanted.metrics.iter().map(|name| Str::copy_from(name)).collect(),

@@ -6,22 +6,22 @@ use raftsman_protocol::messages::verify_replicas::{
 use raftsman_replica::{Verified, VerifyProblem, VerifyStep};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
-const REPLICAS_MAX: usize = 1000;
+const MAX_REPLICAS: usize = 1000;
 /// The lowest rate limit, so that one segment cannot occupy a thread for days.
-const BYTES_PER_SECOND_MIN: u64 = 1_000_000;
+const MIN_BYTES_PER_SECOND: u64 = 1_000_000;
 
-refusable!(VerifyReplicasRequest, Cluster, VerifyReplicasResponse {});
+rejectable!(VerifyReplicasRequest, Cluster, VerifyReplicasResponse {});
 
 pub async fn handle(
     ctx: &Context,
     request: VerifyReplicasRequest,
     _version: i16,
 ) -> Result<VerifyReplicasResponse, CloseReason> {
-    let steps: Vec<VerifyStep> = request.replicas.iter().take(REPLICAS_MAX).map(step).collect();
-    let rate = u64::try_from(request.bytes_per_second).map_or(u64::MAX, |rate| rate.max(BYTES_PER_SECOND_MIN));
+    let steps: Vec<VerifyStep> = request.replicas.iter().take(MAX_REPLICAS).map(step).collect();
+    let rate = u64::try_from(request.bytes_per_second).map_or(u64::MAX, |rate| rate.max(MIN_BYTES_PER_SECOND));
     let replicas = ctx.state.replicas.clone();
     Ok(match tokio::task::spawn_blocking(move || replicas.verify(&steps, rate, request.describe_only)).await {
         Ok(results) => {

@@ -7,12 +7,12 @@ use raftsman_protocol::messages::describe_cluster::{
 use raftsman_rpc::controller::QuorumMember;
 
 use super::ControllerNode;
-use crate::api::authorize::refusable;
-use crate::api::cluster::describe_cluster::{CONTROLLERS, check_endpoint_type, refused};
+use crate::api::authorize::rejectable;
+use crate::api::cluster::describe_cluster::{CONTROLLERS, check_endpoint_type, rejected};
 use crate::api::cluster::describe_quorum::address_of;
 use crate::api::{CloseReason, Context, Node};
 
-refusable!(DescribeClusterRequest, Cluster, |_request, _version, error| Ok(refused(error, "Authorization failed.")));
+rejectable!(DescribeClusterRequest, Cluster, |_request, _version, error| Ok(rejected(error, "Authorization failed.")));
 
 /// Lists the controllers as this one knows them, also while none is active. As in Kafka, this needs
 /// the right to alter the cluster.
@@ -21,12 +21,12 @@ pub(super) async fn handle(
     request: DescribeClusterRequest,
     _version: i16,
 ) -> Result<DescribeClusterResponse, CloseReason> {
-    if let Some(refusal) = check_endpoint_type(&request, CONTROLLERS) {
-        return Ok(refusal);
+    if let Some(rejection) = check_endpoint_type(&request, CONTROLLERS) {
+        return Ok(rejection);
     }
     let quorum = match ctx.state.controller().describe_quorum_as_known().await {
         Ok(quorum) => quorum,
-        Err(error) => return Ok(refused(error.error_code(), error.to_string())),
+        Err(error) => return Ok(rejected(error.error_code(), error.to_string())),
     };
     let controller = |member: &QuorumMember| {
         let (host, port) = address_of(member)?;

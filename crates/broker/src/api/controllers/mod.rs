@@ -14,7 +14,7 @@ use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer};
 use raftsman_protocol::{ApiKey, Reader, RequestHeader};
 use raftsman_types::Caller;
 
-use super::registry::{Api, Call, api, refuse_version};
+use super::registry::{Api, Call, api, reject_version};
 use super::{CloseReason, Context, admin, cluster, security};
 use crate::quotas::CallerQuotas;
 pub use node::ControllerNode;
@@ -73,7 +73,7 @@ impl ConnectionDispatcher for ClientConnection {
             return Err(CloseReason::because(format!("controllers do not serve {name}: send the request to a broker")));
         };
         if !api.serves(version) {
-            return refuse_version(api, &header);
+            return reject_version(api, &header);
         }
         if !self.node.is_in_cluster() && api.key != ApiKey::ApiVersions {
             return Err(CloseReason::because(
@@ -82,7 +82,7 @@ impl ConnectionDispatcher for ClientConnection {
         }
         let context = Arc::new(Context {
             caller: caller.with_client_id(header.client_id.as_deref()),
-            rights: api.rights,
+            permissions: api.permissions,
             peer: self.peer.clone(),
             software: Arc::default(),
             produced: Arc::default(),
@@ -91,6 +91,6 @@ impl ConnectionDispatcher for ClientConnection {
             state: self.node.clone(),
         });
         let call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
-        Ok(Dispatched { answer: (api.begin)(context, call), overlaps: api.overlaps })
+        Ok(Dispatched { response: (api.begin)(context, call), overlaps: api.overlaps })
     }
 }

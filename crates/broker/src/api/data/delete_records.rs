@@ -10,7 +10,7 @@ use raftsman_types::{ErrorCode, Offset, TopicIdPartition, is_internal_topic};
 use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::data::list_offsets::COMMIT_PATIENCE;
+use crate::api::data::list_offsets::COMMIT_TIMEOUT;
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context};
 use raftsman_replica::RecordsDeleted;
@@ -40,7 +40,7 @@ pub async fn handle(
             if let Ok(at) = found {
                 // Only committed records can be deleted, but a client may already name the offset
                 // of a record that it has just written.
-                ctx.state.replicas.acked_committed(at, begins + COMMIT_PATIENCE).await;
+                ctx.state.replicas.acked_committed(at, begins + COMMIT_TIMEOUT).await;
             }
             let delete = |at| ctx.state.replicas.delete_records(at, asked.offset).map_err(|error| error.error_code());
             let partition = asked.partition_index;

@@ -29,9 +29,9 @@ pub(crate) fn format_of(version: i16) -> Option<LegacyFormat> {
 /// Checks whether the topic serves consumers of this version. With `message.downconversion.enable`
 /// off, consumers that need a conversion are refused.
 pub(crate) fn check(ctx: &Context, at: TopicIdPartition, version: i16) -> Result<(), ErrorCode> {
-    let is_refused = format_of(version).is_some()
+    let is_rejected = format_of(version).is_some()
         && ctx.state.replicas.fetch_settings(at).is_some_and(|topic| !topic.down_conversion);
-    if is_refused { Err(ErrorCode::UnsupportedVersion) } else { Ok(()) }
+    if is_rejected { Err(ErrorCode::UnsupportedVersion) } else { Ok(()) }
 }
 
 /// Converts what was read from a partition, one batch at a time. If nothing remains, because there

@@ -22,11 +22,11 @@ const LEADER_EPOCH_FROM: i16 = 4;
 /// 0.10.1).
 const TIMESTAMPS_FROM: i16 = 1;
 /// The most offsets in such a list.
-const OLD_STYLE_OFFSETS_MAX: usize = 10_000;
+const MAX_OLD_STYLE_OFFSETS: usize = 10_000;
 
 /// The longest time that a whole request waits for the commit of records that producers have been
 /// told are written.
-pub(crate) const COMMIT_PATIENCE: Duration = Duration::from_millis(500);
+pub(crate) const COMMIT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How many partitions of a request are searched at the same time. Each may wait for the bucket.
 const LOOKUPS_AT_ONCE: usize = 8;
@@ -82,16 +82,16 @@ pub async fn handle(
     };
     let timeout = (request.timeout_ms > 0).then(|| Duration::from_millis(request.timeout_ms as u64));
     let bucket_deadline = ctx.state.replicas.bucket_deadline(timeout);
-    let terms = ListParameters { reader, version, deadline: Instant::now() + COMMIT_PATIENCE, bucket_deadline };
+    let terms = ListParameters { reader, version, deadline: Instant::now() + COMMIT_TIMEOUT, bucket_deadline };
     let asked = request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (&topic.name, asked)));
     let asked: Vec<_> = asked.collect();
-    let mut answers = Vec::with_capacity(asked.len());
+    let mut responses = Vec::with_capacity(asked.len());
     for some in asked.chunks(LOOKUPS_AT_ONCE) {
-        answers.extend(join_all(some.iter().map(|(topic, asked)| answer(ctx, topic, asked, terms))).await);
+        responses.extend(join_all(some.iter().map(|(topic, asked)| respond(ctx, topic, asked, terms))).await);
     }
-    let mut answers = answers.into_iter();
+    let mut responses = responses.into_iter();
     let of_topic = |topic: &ListOffsetsTopic| {
-        let partitions = answers.by_ref().take(topic.partitions.len()).collect();
+        let partitions = responses.by_ref().take(topic.partitions.len()).collect();
         ListOffsetsTopicResponse { partitions, name: topic.name.clone() }
     };
     let topics: Vec<ListOffsetsTopicResponse> = request.topics.iter().map(of_topic).collect();
@@ -100,7 +100,7 @@ pub async fn handle(
     Ok(ListOffsetsResponse { topics, ..Default::default() })
 }
 
-async fn answer(
+async fn respond(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
@@ -161,7 +161,7 @@ async fn list_segments(
     }
     let at = find(ctx, topic, asked)?;
     terms.await_commits(ctx, at, asked).await;
-    let offsets_max = usize::try_from(asked.max_num_offsets).unwrap_or(0).min(OLD_STYLE_OFFSETS_MAX);
+    let offsets_max = usize::try_from(asked.max_num_offsets).unwrap_or(0).min(MAX_OLD_STYLE_OFFSETS);
     let (replicas, timestamp) = (ctx.state.replicas.clone(), asked.timestamp);
     let listing = tokio::task::spawn_blocking(move || replicas.list_segment_offsets(at, timestamp, offsets_max));
     // If the task does not run, the broker is stopping.

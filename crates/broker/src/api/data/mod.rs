@@ -5,6 +5,6 @@ pub(super) mod fetch;
 pub(super) mod list_offsets;
 pub(super) mod offset_for_leader_epoch;
 pub(super) mod produce;
-mod produce_refusal;
+mod produce_rejection;
 mod produce_schemas;
 mod produce_transactions;

@@ -16,7 +16,7 @@ use crate::api::{CloseReason, Context};
 
 /// How long a request waits for epochs that only the bucket has. The client asks again for those
 /// partitions, and goes on with the others meanwhile.
-const BUCKET_PATIENCE: Duration = Duration::from_millis(500);
+const BUCKET_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Answers for every partition on its own.
 pub async fn handle(
@@ -24,12 +24,12 @@ pub async fn handle(
     request: OffsetForLeaderEpochRequest,
     _version: i16,
 ) -> Result<OffsetForLeaderEpochResponse, CloseReason> {
-    let deadline = ctx.state.replicas.bucket_deadline(Some(BUCKET_PATIENCE));
+    let deadline = ctx.state.replicas.bucket_deadline(Some(BUCKET_TIMEOUT));
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in request.topics {
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for asked in &topic.partitions {
-            partitions.push(answer(ctx, &topic.topic, asked, deadline).await);
+            partitions.push(respond(ctx, &topic.topic, asked, deadline).await);
         }
         topics.push(OffsetForLeaderTopicResult { partitions, topic: topic.topic });
     }
@@ -38,7 +38,7 @@ pub async fn handle(
     Ok(OffsetForLeaderEpochResponse { topics, ..Default::default() })
 }
 
-async fn answer(ctx: &Context, topic: &str, asked: &OffsetForLeaderPartition, deadline: Instant) -> EpochEndOffset {
+async fn respond(ctx: &Context, topic: &str, asked: &OffsetForLeaderPartition, deadline: Instant) -> EpochEndOffset {
     let partition = asked.partition;
     let image = ctx.state.metadata.load();
     let of_brokers = (Operation::ClusterAction, Resource::Cluster);

@@ -14,12 +14,12 @@ use tokio::time::Instant;
 
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::metadata_lag::await_metadata;
-use crate::api::{Answered, CloseReason, Context};
+use crate::api::{CloseReason, Context, HandlerResponse};
 use raftsman_replica::{
     Acks, AppendError, AppendOrigin, Appended, Appender, HeldWakes, TransactionalBatch, ValidBatch,
 };
 
-use super::produce_refusal::{AppendRefusal, target};
+use super::produce_rejection::{AppendRejection, target};
 use super::produce_schemas::{Validated, Validation, validate_at_once};
 use super::produce_transactions::Transactions;
 use crate::api::produce_queue::AppendTurn;
@@ -65,7 +65,7 @@ struct Append {
     at: TopicIdPartition,
     /// The header as it came; `None` for messages of the formats before v2.
     batch: Option<BatchHeader>,
-    outcome: Result<Appended, AppendRefusal>,
+    outcome: Result<Appended, AppendRejection>,
 }
 
 impl Topic {
@@ -83,7 +83,7 @@ pub async fn handle(
     ctx: &Context,
     request: ProduceRequest,
     version: i16,
-) -> Result<Answered<ProduceResponse>, CloseReason> {
+) -> Result<HandlerResponse<ProduceResponse>, CloseReason> {
     let acks = match request.acks {
         0 => Some(Acks::None),
         1 => Some(Acks::Leader),
@@ -107,14 +107,14 @@ pub async fn handle(
     if acks == Some(Acks::None) {
         let failed = topics.iter().flat_map(|topic| &topic.appends).find_map(|a| a.outcome.as_ref().err());
         return match failed {
-            Some(refusal) => {
-                Err(CloseReason::because(format!("an acks=0 produce request failed with {}", refusal.code)))
+            Some(rejection) => {
+                Err(CloseReason::because(format!("an acks=0 produce request failed with {}", rejection.code)))
             }
-            None => Ok(Answered::NOTHING),
+            None => Ok(HandlerResponse::NOTHING),
         };
     }
-    let refusals = topics.iter().flat_map(|topic| &topic.appends).filter_map(|append| append.outcome.as_ref().err());
-    await_metadata(ctx, refusals.map(|refusal| refusal.code)).await;
+    let rejections = topics.iter().flat_map(|topic| &topic.appends).filter_map(|append| append.outcome.as_ref().err());
+    await_metadata(ctx, rejections.map(|rejection| rejection.code)).await;
     // The metadata may have moved on while the records were replicated.
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, version >= LEADER_HINTS_FROM);
@@ -188,7 +188,7 @@ async fn append_all<'a>(
                     };
                     valid.map(|valid| (admitted, valid))
                 }
-                Err(refusal) => Err(refusal),
+                Err(rejection) => Err(rejection),
             };
             let outcome = append_in_order(ctx, &topic.partition(at.partition), batch.as_ref(), ready);
             topic.appends.push(Append { at, batch, outcome });
@@ -213,9 +213,9 @@ fn admit(
     batch: Option<&BatchHeader>,
     terms: ProduceParameters,
     transactions: &Transactions,
-) -> Result<Admitted, AppendRefusal> {
-    if let Some(refusal) = transactions.refusal() {
-        return Err(refusal);
+) -> Result<Admitted, AppendRejection> {
+    if let Some(rejection) = transactions.rejection() {
+        return Err(rejection);
     }
     let acks = terms.acks.ok_or(ErrorCode::InvalidRequiredAcks)?;
     topic.target?;
@@ -235,28 +235,28 @@ fn append_in_order(
     ctx: &Context,
     partition: &impl Hash,
     batch: Option<&BatchHeader>,
-    ready: Result<(Admitted, ValidBatch), AppendRefusal>,
-) -> Result<Appended, AppendRefusal> {
-    let mut refused = ctx.produced.refused_batches.lock();
-    let before = batch.and_then(|batch| refused.refusal_before(partition, batch));
+    ready: Result<(Admitted, ValidBatch), AppendRejection>,
+) -> Result<Appended, AppendRejection> {
+    let mut rejected = ctx.produced.rejected_batches.lock();
+    let before = batch.and_then(|batch| rejected.rejection_before(partition, batch));
     let outcome = ready.and_then(|(Admitted { appender, acks, transaction }, valid)| {
         let origin = match (transaction, before.is_some()) {
-            (Some(batch), follows_refusal) => {
-                AppendOrigin::Transaction(TransactionalBatch { follows_refusal, ..batch })
+            (Some(batch), follows_rejection) => {
+                AppendOrigin::Transaction(TransactionalBatch { follows_rejection, ..batch })
             }
-            (None, true) => AppendOrigin::ClientAfterRefusal,
+            (None, true) => AppendOrigin::ClientAfterRejection,
             (None, false) => AppendOrigin::Client,
         };
         Ok(appender.append(valid, acks, origin)?)
     });
     let outcome = match (outcome, before) {
-        (Err(refusal), Some(code)) if refusal.code == ErrorCode::OutOfOrderSequenceNumber => {
-            Err(AppendRefusal::because(code, "an earlier batch of the producer was rejected: retry that one first"))
+        (Err(rejection), Some(code)) if rejection.code == ErrorCode::OutOfOrderSequenceNumber => {
+            Err(AppendRejection::because(code, "an earlier batch of the producer was rejected: retry that one first"))
         }
         (outcome, _) => outcome,
     };
     if let Some(batch) = batch {
-        refused.answered(partition, batch, outcome.as_ref().err().map(|refusal| refusal.code));
+        rejected.responded(partition, batch, outcome.as_ref().err().map(|rejection| rejection.code));
     }
     outcome
 }
@@ -272,12 +272,12 @@ async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: boo
             if is_leader_stopping && error == AppendError::NotEnoughReplicasAfterAppend {
                 continue;
             }
-            let refusal = AppendRefusal::from(error);
+            let rejection = AppendRejection::from(error);
             if let Some(batch) = batch {
-                let mut refused = ctx.produced.refused_batches.lock();
-                refused.answered(&topic.partition(at.partition), &batch, Some(refusal.code));
+                let mut rejected = ctx.produced.rejected_batches.lock();
+                rejected.responded(&topic.partition(at.partition), &batch, Some(rejection.code));
             }
-            topic.appends[i].outcome = Err(refusal);
+            topic.appends[i].outcome = Err(rejection);
         }
     }
 }
@@ -292,12 +292,12 @@ fn respond(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> Partiti
             log_start_offset: appended.log_start_offset,
             ..Default::default()
         },
-        Err(refusal) => {
-            let leader = match refusal.code {
+        Err(rejection) => {
+            let leader = match rejection.code {
                 ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch => hints.leader_of(append.at),
                 _ => None,
             };
-            let code = match refusal.code {
+            let code = match rejection.code {
                 // The closest error that an older client knows: it looks for the leader again, and
                 // retries.
                 ErrorCode::KafkaStorageError if version < STORAGE_ERROR_FROM => ErrorCode::NotLeaderOrFollower,
@@ -306,8 +306,8 @@ fn respond(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> Partiti
             PartitionProduceResponse {
                 index,
                 error_code: code.code(),
-                record_errors: refusal.records.into_iter().map(record_error).collect(),
-                error_message: refusal.message.map(Str::from),
+                record_errors: rejection.records.into_iter().map(record_error).collect(),
+                error_message: rejection.message.map(Str::from),
                 base_offset: -1,
                 log_start_offset: -1,
                 current_leader: leader.map_or_else(LeaderIdAndEpoch::default, |(leader, epoch)| LeaderIdAndEpoch {

@@ -15,9 +15,9 @@ use raftsman_types::{ErrorCode, TopicId};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-use super::produce_refusal::AppendRefusal;
+use super::produce_rejection::AppendRejection;
 use crate::api::Context;
-use crate::schemas::validation::{Fault, FullCheck, KnownSchemas, QuickCheck, TIME_MAX, Violation};
+use crate::schemas::validation::{Fault, FullCheck, KnownSchemas, MAX_TIME, QuickCheck, Violation};
 
 /// Limits the full checks that run at once. They share their threads with reads from disks, and
 /// each may hold a decompressed batch. Those of ids alone (0) do not wait for those of payloads (1).
@@ -34,7 +34,7 @@ pub(super) struct Unchecked {
 }
 
 pub(super) enum Validated {
-    Done(Result<ValidBatch, AppendRefusal>),
+    Done(Result<ValidBatch, AppendRejection>),
     NeedsFullCheck(Unchecked),
 }
 
@@ -70,12 +70,12 @@ pub(super) fn validate_at_once(
 }
 
 impl Unchecked {
-    async fn check(&self, registry: Arc<Registry>) -> Result<Verdict, AppendRefusal> {
+    async fn check(&self, registry: Arc<Registry>) -> Result<Verdict, AppendRejection> {
         let permit = FULL_CHECKS[usize::from(self.rules.decodes_payloads)].acquire().await;
         let Unchecked { appender, topic_id, rules, records, accepts_legacy } = self.clone();
         let checking = tokio::task::spawn_blocking(move || {
             let _permit = permit;
-            let deadline = std::time::Instant::now() + TIME_MAX;
+            let deadline = std::time::Instant::now() + MAX_TIME;
             let mut check = FullCheck::new(&registry, (topic_id, appender.topic()), rules, deadline);
             let batch = appender.validate(&records, accepts_legacy, Some(&mut |record| check.inspect(record)));
             batch.map(|batch| check.finish().map(|found| (batch, found)))
@@ -96,20 +96,20 @@ impl Validation {
         ctx: &Context,
         unchecked: Unchecked,
         acks: Acks,
-    ) -> Result<ValidBatch, AppendRefusal> {
+    ) -> Result<ValidBatch, AppendRejection> {
         unchecked.appender.check_writable(acks)?;
         let registry = self.fresh.clone().or_else(|| ctx.state.schemas.current()).unwrap_or_default();
         let mut verdict = unchecked.check(registry).await?;
         if self.fresh.is_none() && matches!(verdict, Err(Violation { fault: Fault::Unregistered { .. }, .. })) {
-            let registry = self.catch_up(ctx).await.inspect_err(|_| unchecked.appender.count_refusal())?;
+            let registry = self.catch_up(ctx).await.inspect_err(|_| unchecked.appender.count_rejection())?;
             verdict = unchecked.check(registry).await?;
         }
-        let (batch, found) = verdict.inspect_err(|_| unchecked.appender.count_refusal())?;
+        let (batch, found) = verdict.inspect_err(|_| unchecked.appender.count_rejection())?;
         ctx.produced.known_schemas.lock().learn(found);
         Ok(batch)
     }
 
-    async fn catch_up(&mut self, ctx: &Context) -> Result<Arc<Registry>, AppendRefusal> {
+    async fn catch_up(&mut self, ctx: &Context) -> Result<Arc<Registry>, AppendRejection> {
         // Requests that have waited behind a failed attempt do not each wait for another.
         let failure = ctx.produced.registry_failure.lock().clone().filter(|(at, _)| *at >= self.arrived);
         let message = match failure {
@@ -124,17 +124,17 @@ impl Validation {
             },
         };
         // Clients of all versions retry after this code, and know that nothing was written.
-        Err(AppendRefusal::because(ErrorCode::NotEnoughReplicas, &message))
+        Err(AppendRejection::because(ErrorCode::NotEnoughReplicas, &message))
     }
 }
 
-impl From<Violation> for AppendRefusal {
-    fn from(violation: Violation) -> AppendRefusal {
+impl From<Violation> for AppendRejection {
+    fn from(violation: Violation) -> AppendRejection {
         let message = violation.to_string();
         match violation.fault {
             // The process may have stood still, so the client has to retry.
-            Fault::TooSlow => AppendRefusal::because(ErrorCode::NotEnoughReplicas, &message),
-            _ => AppendRefusal {
+            Fault::TooSlow => AppendRejection::because(ErrorCode::NotEnoughReplicas, &message),
+            _ => AppendRejection {
                 code: ErrorCode::InvalidRecord,
                 records: vec![(violation.index, message.clone())],
                 message: Some(message),

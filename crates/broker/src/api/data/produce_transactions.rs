@@ -12,7 +12,7 @@ use raftsman_records::{BATCH_HEADER_BYTES, BatchHeader};
 use raftsman_replica::{TransactionStatus, TransactionalBatch};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 
-use super::produce_refusal::{AppendRefusal, target};
+use super::produce_rejection::{AppendRejection, target};
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
 
@@ -26,7 +26,7 @@ const ABORTABLE_FROM: i16 = 11;
 pub(super) struct Transactions {
     bumps_epoch: bool,
     /// Why the whole request is refused.
-    refused: Option<(ErrorCode, Option<&'static str>)>,
+    rejected: Option<(ErrorCode, Option<&'static str>)>,
     by_partition: BTreeMap<TopicIdPartition, Result<TransactionStatus, ErrorCode>>,
     /// The request to the coordinator, if one is needed.
     question: Option<AddPartitions>,
@@ -51,16 +51,16 @@ impl Transactions {
         let may_write = |id: &&Str| ctx.is_authorized(Operation::Write, Resource::TransactionalId(id));
         let Some(id) = request.transactional_id.as_ref().filter(may_write) else {
             let message = match request.transactional_id {
-                Some(_) => Resource::TransactionalId("").refusal_message(),
+                Some(_) => Resource::TransactionalId("").rejection_message(),
                 None => "a batch is part of a transaction, and the request has no transactional.id",
             };
-            transactions.refused = Some((ErrorCode::TransactionalIdAuthorizationFailed, Some(message)));
+            transactions.rejected = Some((ErrorCode::TransactionalIdAuthorizationFailed, Some(message)));
             return transactions;
         };
         let found = transactional_batches(ctx, request, version);
         let Some(producer) = found.first().map(|batch| batch.producer) else { return transactions };
         if found.iter().any(|batch| batch.producer != producer) {
-            transactions.refused = Some((ErrorCode::InvalidProducerIdMapping, None));
+            transactions.rejected = Some((ErrorCode::InvalidProducerIdMapping, None));
         } else {
             transactions.look_up(ctx, id, producer, found);
         }
@@ -115,8 +115,8 @@ impl Transactions {
             *ctx.produced.confirmed_producer.lock() = Some(producer);
         }
         let image = ctx.state.metadata.load();
-        let refused = outcomes.into_iter().filter(|(_, error)| *error != ErrorCode::None);
-        for ((topic, partition), error) in refused {
+        let rejected = outcomes.into_iter().filter(|(_, error)| *error != ErrorCode::None);
+        for ((topic, partition), error) in rejected {
             let Some(topic) = image.topic_by_name(&topic) else { continue };
             let at = TopicIdPartition { topic_id: topic.id, partition };
             self.by_partition.insert(at, Err(known_error(error, version)));
@@ -124,22 +124,22 @@ impl Transactions {
     }
 
     /// Why the request is refused as a whole, if it is.
-    pub fn refusal(&self) -> Option<AppendRefusal> {
-        self.refused.map(|(code, message)| AppendRefusal { message: message.map(str::to_owned), ..code.into() })
+    pub fn rejection(&self) -> Option<AppendRejection> {
+        self.rejected.map(|(code, message)| AppendRejection { message: message.map(str::to_owned), ..code.into() })
     }
 
     /// What an append of a transactional batch has to know.
-    pub fn batch(&self, at: TopicIdPartition) -> Result<TransactionalBatch, AppendRefusal> {
+    pub fn batch(&self, at: TopicIdPartition) -> Result<TransactionalBatch, AppendRejection> {
         match self.by_partition.get(&at) {
             Some(Ok(status)) => {
-                Ok(TransactionalBatch { status: *status, bumps_epoch: self.bumps_epoch, follows_refusal: false })
+                Ok(TransactionalBatch { status: *status, bumps_epoch: self.bumps_epoch, follows_rejection: false })
             }
             Some(Err(ErrorCode::NotEnoughReplicas)) => {
                 let message = "the transaction's coordinator cannot yet verify that the partition belongs to it: retry";
-                Err(AppendRefusal::because(ErrorCode::NotEnoughReplicas, message))
+                Err(AppendRejection::because(ErrorCode::NotEnoughReplicas, message))
             }
             Some(Err(code @ (ErrorCode::InvalidTxnState | ErrorCode::TransactionAbortable))) => Err(
-                AppendRefusal::because(*code, "the partition does not belong to an open transaction of the producer"),
+                AppendRejection::because(*code, "the partition does not belong to an open transaction of the producer"),
             ),
             Some(Err(code)) => Err((*code).into()),
             // The topic has just been created.

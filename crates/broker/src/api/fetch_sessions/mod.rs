@@ -27,7 +27,7 @@ const BETWEEN_SWEEPS: Duration = Duration::from_secs(1);
 /// more.
 const LARGER: usize = 2;
 /// The most partitions in all sessions together.
-const PARTITIONS_MAX: usize = 500_000;
+const MAX_PARTITIONS: usize = 500_000;
 
 /// What a broker remembers of its clients' fetches. A client that is forgotten names all its
 /// partitions again.
@@ -124,7 +124,7 @@ impl FetchSessions {
             let partitions = Partitions::new(topics, version);
             let is_first = epoch == FIRST
                 && partitions.len() > 0
-                && self.all.lock().make_room(self.capacity, partitions.len(), Instant::now());
+                && self.all.lock().make_space(self.capacity, partitions.len(), Instant::now());
             let kind = if is_first { Kind::First { has_topic_ids: version >= TOPIC_IDS_FROM } } else { Kind::Sole };
             let session = Session { partitions, ..Session::default() };
             return Ok(Fetch { sessions: self, principal, kind, id: 0, session });
@@ -164,7 +164,7 @@ impl FetchSessions {
         session.partitions.index();
         let partitions = session.partitions.len();
         let mut all = self.all.lock();
-        if !all.make_room(self.capacity, partitions, Instant::now()) {
+        if !all.make_space(self.capacity, partitions, Instant::now()) {
             return 0;
         }
         let id = loop {
@@ -196,7 +196,7 @@ impl FetchSessions {
         {
             all.insert(id, CachedSession { partitions, ..kept });
         }
-        if all.partitions > PARTITIONS_MAX {
+        if all.partitions > MAX_PARTITIONS {
             all.remove(id);
         }
     }
@@ -218,8 +218,8 @@ impl AllSessions {
 
     /// Forgets idle sessions, or else a much smaller one, if a new one would not fit. Returns
     /// whether it fits now.
-    fn make_room(&mut self, capacity: usize, partitions: usize, now: Instant) -> bool {
-        let fits = |all: &AllSessions| all.by_id.len() < capacity && all.partitions + partitions <= PARTITIONS_MAX;
+    fn make_space(&mut self, capacity: usize, partitions: usize, now: Instant) -> bool {
+        let fits = |all: &AllSessions| all.by_id.len() < capacity && all.partitions + partitions <= MAX_PARTITIONS;
         if !fits(self) && self.swept.is_none_or(|swept| now >= swept + BETWEEN_SWEEPS) {
             self.swept = Some(now);
             let idle = self.by_id.iter().filter(|(_, kept)| kept.session.is_some() && now > kept.used + IDLE);
@@ -230,7 +230,7 @@ impl AllSessions {
         if !fits(self)
             && let Some(&(least, id)) = self.by_size.first()
             && partitions > least * LARGER
-            && self.partitions - least + partitions <= PARTITIONS_MAX
+            && self.partitions - least + partitions <= MAX_PARTITIONS
         {
             self.remove(id);
         }
@@ -296,12 +296,12 @@ mod tests {
                     },
                 );
             }
-            let fits = all.make_room(2, partitions, used + after);
+            let fits = all.make_space(2, partitions, used + after);
             (all.by_size.iter().map(|(_, id)| *id).collect::<Vec<_>>(), fits)
         };
         assert_eq!(left(6, IDLE), (vec![2, 1], false));
         assert_eq!(left(7, IDLE), (vec![1], true));
-        assert_eq!(left(PARTITIONS_MAX, IDLE), (vec![2, 1], false));
+        assert_eq!(left(MAX_PARTITIONS, IDLE), (vec![2, 1], false));
         assert_eq!(left(1, IDLE * 2), (vec![], true));
     }
 }

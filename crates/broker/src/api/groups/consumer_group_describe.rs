@@ -38,9 +38,9 @@ async fn describe(
 ) -> Result<DescribedGroup, CloseReason> {
     let request = Request::DescribeConsumerGroup(group_id.clone());
     let reply = if !serves_consumer_groups(&ctx.state) {
-        request.refusal(version, ErrorCode::UnsupportedVersion)
+        request.rejection(version, ErrorCode::UnsupportedVersion)
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
-        request.refusal(version, ErrorCode::GroupAuthorizationFailed)
+        request.rejection(version, ErrorCode::GroupAuthorizationFailed)
     } else {
         ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     };
@@ -53,9 +53,9 @@ async fn describe(
         return Ok(*described);
     }
     if !may_see_topics(ctx, &described) {
-        return match request.refusal(version, ErrorCode::TopicAuthorizationFailed) {
-            Reply::DescribeConsumerGroup(refused) => {
-                Ok(DescribedGroup { error_message: Some(HIDDEN_TOPICS.into()), ..*refused })
+        return match request.rejection(version, ErrorCode::TopicAuthorizationFailed) {
+            Reply::DescribeConsumerGroup(rejected) => {
+                Ok(DescribedGroup { error_message: Some(HIDDEN_TOPICS.into()), ..*rejected })
             }
             other => Err(CloseReason::because(format!("a ConsumerGroupDescribe was rejected with {other:?}"))),
         };

@@ -17,12 +17,12 @@ pub async fn handle(
     request: ConsumerGroupHeartbeatRequest,
     version: i16,
 ) -> Result<ConsumerGroupHeartbeatResponse, CloseReason> {
-    let refused = check(ctx, &request);
+    let rejected = check(ctx, &request);
     let subscriber = Subscriber { caller: ctx.caller.clone(), authorizer: ctx.authorizer().clone() };
     let request = Request::ConsumerGroupHeartbeat(request, subscriber);
-    let reply = match refused {
+    let reply = match rejected {
         Ok(()) => ctx.state.coordinator.ask(&ctx.request_context(version), &request).await,
-        Err(error) => request.refusal(version, error),
+        Err(error) => request.rejection(version, error),
     };
     match reply {
         Reply::ConsumerGroupHeartbeat(response) => Ok(*response),

@@ -26,11 +26,11 @@ async fn delete(ctx: &Context, group_id: Str, version: i16) -> Result<DeletableG
     let request = Request::DeleteGroup(group_id.clone());
     let states = if is_allowed { delete_states(ctx, &group_id).await } else { ErrorCode::None };
     let reply = if states != ErrorCode::None {
-        request.refusal(version, states)
+        request.rejection(version, states)
     } else if is_allowed {
         ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     } else {
-        request.refusal(version, ErrorCode::GroupAuthorizationFailed)
+        request.rejection(version, ErrorCode::GroupAuthorizationFailed)
     };
     match reply {
         Reply::DeleteGroup(error) => {

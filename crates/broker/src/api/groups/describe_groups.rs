@@ -37,7 +37,7 @@ async fn describe(
     let reply = if is_allowed {
         ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     } else {
-        request.refusal(version, ErrorCode::GroupAuthorizationFailed)
+        request.rejection(version, ErrorCode::GroupAuthorizationFailed)
     };
     let Reply::DescribeGroup(mut described) = reply else {
         return Err(CloseReason::because(format!("unexpected coordinator response to DescribeGroups: {reply:?}")));

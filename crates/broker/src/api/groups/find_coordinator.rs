@@ -69,20 +69,20 @@ fn authorize(ctx: &Context, key_type: i8, key: &str) -> Result<(), LookupError> 
     };
     match ctx.is_authorized(operation, resource) {
         true => Ok(()),
-        false => Err(refuse(resource.refusal(), resource.refusal_message())),
+        false => Err(reject(resource.rejection(), resource.rejection_message())),
     }
 }
 
 fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result<CoordinatorAddress, LookupError> {
-    let not_available = || refuse(ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
+    let not_available = || reject(ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
     let topic = match key_type {
         GROUP => OFFSETS_TOPIC,
         TRANSACTION if !ctx.state.transactions.is_served() => {
             let message = "Transactions are served once all brokers have a version that supports them.";
-            return Err(refuse(ErrorCode::CoordinatorNotAvailable, message));
+            return Err(reject(ErrorCode::CoordinatorNotAvailable, message));
         }
         TRANSACTION => TRANSACTIONS_TOPIC,
-        _ => return Err(refuse(ErrorCode::InvalidRequest, "No coordinator of this type is served.")),
+        _ => return Err(reject(ErrorCode::InvalidRequest, "No coordinator of this type is served.")),
     };
     let topic = image.topic_by_name(topic).ok_or_else(not_available)?;
     let index = partition_for(key, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX));
@@ -94,7 +94,7 @@ fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result
     Ok(CoordinatorAddress { node: broker.id, host: Str::copy_from(&endpoint.host), port: i32::from(endpoint.port) })
 }
 
-fn refuse(error: ErrorCode, message: &'static str) -> LookupError {
+fn reject(error: ErrorCode, message: &'static str) -> LookupError {
     LookupError { error, message: message.into() }
 }
 
@@ -108,13 +108,13 @@ fn coordinator(key: Str, found: Result<CoordinatorAddress, LookupError>) -> Coor
             error_code: ErrorCode::None.code(),
             error_message: None,
         },
-        Err(refusal) => Coordinator {
+        Err(rejection) => Coordinator {
             key,
             node_id: BrokerId::NONE.0,
             host: Str::default(),
             port: -1,
-            error_code: refusal.error.code(),
-            error_message: Some(refusal.message),
+            error_code: rejection.error.code(),
+            error_message: Some(rejection.message),
         },
     }
 }
@@ -133,13 +133,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_fits_every_version() {
+    fn a_rejection_fits_every_version() {
         for version in 0..=6 {
-            let refusal = || Err(refuse(ErrorCode::CoordinatorNotAvailable, "The coordinator is not available."));
+            let rejection = || Err(reject(ErrorCode::CoordinatorNotAvailable, "The coordinator is not available."));
             let response = if version < SEVERAL_KEYS_FROM {
-                respond_one(refusal(), version)
+                respond_one(rejection(), version)
             } else {
-                let coordinators = vec![coordinator("g".into(), refusal())];
+                let coordinators = vec![coordinator("g".into(), rejection())];
                 FindCoordinatorResponse { coordinators, error_message: None, ..Default::default() }
             };
             response.encode(&mut Writer::new(), version).expect("every version can carry its own form");

@@ -3,10 +3,10 @@
 use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
-refusable!(HeartbeatRequest, Group(group_id), HeartbeatResponse {});
+rejectable!(HeartbeatRequest, Group(group_id), HeartbeatResponse {});
 
 /// Answers from the group's state.
 pub async fn handle(ctx: &Context, request: HeartbeatRequest, version: i16) -> Result<HeartbeatResponse, CloseReason> {

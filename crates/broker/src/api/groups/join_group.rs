@@ -3,11 +3,11 @@
 use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
-refusable!(JoinGroupRequest, Group(group_id), |request, version, error| {
-    response(Request::JoinGroup(request).refusal(version, error))
+rejectable!(JoinGroupRequest, Group(group_id), |request, version, error| {
+    response(Request::JoinGroup(request).rejection(version, error))
 });
 
 /// Answers when the join phase ends, which may take as long as the slowest member.

@@ -3,10 +3,10 @@
 use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
-refusable!(LeaveGroupRequest, Group(group_id), LeaveGroupResponse {});
+rejectable!(LeaveGroupRequest, Group(group_id), LeaveGroupResponse {});
 
 /// Answers once the members have certainly left.
 pub async fn handle(

@@ -9,14 +9,14 @@ use raftsman_protocol::messages::offset_commit::{
 };
 use raftsman_types::{ErrorCode, TopicId};
 
-use crate::api::authorize::{Operation, Resource, refusable};
+use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context, console_user};
 
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
 
-refusable!(OffsetCommitRequest, Group(group_id), |request, version, error| {
-    response(Request::OffsetCommit(request).refusal(version, error))
+rejectable!(OffsetCommitRequest, Group(group_id), |request, version, error| {
+    response(Request::OffsetCommit(request).rejection(version, error))
 });
 
 /// Answers once the offsets are committed on the in-sync replicas.
@@ -31,13 +31,13 @@ pub async fn handle(
     };
     // Other clients' resets look like the commits of consumers that assign their own partitions.
     let reset = (ctx.caller.client_id.as_deref() == Some(console_user::CLIENT_ID)).then(|| request.group_id.clone());
-    let answer = commit(ctx, request, names_ids, store).await?;
+    let reply = commit(ctx, request, names_ids, store).await?;
     if let Some(group) = reset {
-        for topic in answer.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
+        for topic in reply.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
             ctx.audit(|| format!("reset offsets of group {group} for topic {}", topic.name));
         }
     }
-    Ok(answer)
+    Ok(reply)
 }
 
 /// Refuses partitions that do not exist or may not be read, and passes the rest to `store`.
@@ -49,17 +49,17 @@ pub(super) async fn commit(
 ) -> Result<OffsetCommitResponse, CloseReason> {
     let image = ctx.state.metadata.load();
     let mut known = OffsetCommitRequest { topics: Vec::new(), ..request.clone() };
-    let mut answer = Vec::with_capacity(request.topics.len());
+    let mut response = Vec::with_capacity(request.topics.len());
     for topic in request.topics {
-        let (refused, accepted) = check(ctx, &image, topic, names_ids);
-        answer.push(refused);
+        let (rejected, accepted) = check(ctx, &image, topic, names_ids);
+        response.push(rejected);
         known.topics.extend(accepted);
     }
     if known.topics.is_empty() {
-        return Ok(OffsetCommitResponse { topics: answer, ..Default::default() });
+        return Ok(OffsetCommitResponse { topics: response, ..Default::default() });
     }
     let stored = store(known).await?;
-    Ok(OffsetCommitResponse { topics: merge(answer, stored.topics), ..stored })
+    Ok(OffsetCommitResponse { topics: merge(response, stored.topics), ..stored })
 }
 
 pub(super) fn response(reply: Reply) -> Result<OffsetCommitResponse, CloseReason> {
@@ -100,7 +100,7 @@ fn check(
         partition_index,
         error_code: error_of(partition_index).code(),
     });
-    let answer = OffsetCommitResponseTopic {
+    let response = OffsetCommitResponseTopic {
         topic_id: topic.topic_id,
         name: topic.name.clone(),
         partitions: partitions.collect(),
@@ -114,22 +114,23 @@ fn check(
             .filter(|partition| error_of(partition.partition_index) == ErrorCode::None)
             .collect(),
     });
-    (answer, accepted)
+    (response, accepted)
 }
 
 /// Fills in the coordinator's results, which are in request order, for the partitions that were not
 /// refused.
 fn merge(
-    mut answer: Vec<OffsetCommitResponseTopic>,
+    mut response: Vec<OffsetCommitResponseTopic>,
     stored: Vec<OffsetCommitResponseTopic>,
 ) -> Vec<OffsetCommitResponseTopic> {
     let mut results = stored.into_iter().flat_map(|topic| topic.partitions);
-    let open = answer.iter_mut().flat_map(|topic| &mut topic.partitions).filter(|partition| partition.error_code == 0);
+    let open =
+        response.iter_mut().flat_map(|topic| &mut topic.partitions).filter(|partition| partition.error_code == 0);
     for partition in open {
         // There is one result for each partition; a missing one would be an unknown outcome.
         partition.error_code = results.next().map_or(ErrorCode::UnknownServerError.code(), |result| result.error_code);
     }
-    answer
+    response
 }
 
 #[cfg(test)]
@@ -148,14 +149,14 @@ mod tests {
     }
 
     #[test]
-    fn results_go_where_nothing_was_refused() {
+    fn results_go_where_nothing_was_rejected() {
         use ErrorCode::{
             None, OffsetMetadataTooLarge as TooLarge, UnknownServerError, UnknownTopicOrPartition as Unknown,
         };
-        let answer = vec![topic(&[Unknown]), topic(&[None, Unknown, None]), topic(&[None])];
-        let merged = merge(answer.clone(), vec![topic(&[]), topic(&[TooLarge, None]), topic(&[None])]);
+        let response = vec![topic(&[Unknown]), topic(&[None, Unknown, None]), topic(&[None])];
+        let merged = merge(response.clone(), vec![topic(&[]), topic(&[TooLarge, None]), topic(&[None])]);
         assert_eq!(merged, [topic(&[Unknown]), topic(&[TooLarge, Unknown, None]), topic(&[None])]);
-        let merged = merge(answer, vec![topic(&[None, None])]);
+        let merged = merge(response, vec![topic(&[None, None])]);
         assert_eq!(merged[2], topic(&[UnknownServerError]), "a missing result is no success");
     }
 }

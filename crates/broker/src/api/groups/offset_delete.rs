@@ -10,10 +10,10 @@ use raftsman_protocol::messages::offset_delete::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::authorize::{Operation, Resource, refusable};
+use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context};
 
-refusable!(OffsetDeleteRequest, Group(group_id), OffsetDeleteResponse {});
+rejectable!(OffsetDeleteRequest, Group(group_id), OffsetDeleteResponse {});
 
 /// Answers once the deletions are committed. Partitions that may not be read or do not exist are
 /// refused here.
@@ -23,14 +23,14 @@ pub async fn handle(
     version: i16,
 ) -> Result<OffsetDeleteResponse, CloseReason> {
     let image = ctx.state.metadata.load();
-    let refusal = |topic: &str, partition: i32| {
+    let rejection = |topic: &str, partition: i32| {
         if !ctx.is_authorized(Operation::Read, Resource::Topic(topic)) {
             return Some(ErrorCode::TopicAuthorizationFailed);
         }
         let is_known = image.topic_by_name(topic).is_some_and(|topic| topic.partition(partition).is_some());
         (!is_known).then_some(ErrorCode::UnknownTopicOrPartition)
     };
-    let (accepted, refused) = split(request.topics, refusal);
+    let (accepted, rejected) = split(request.topics, rejection);
     // The coordinator is asked even without topics, because an error of the group takes precedence.
     let asked = Request::OffsetDelete(OffsetDeleteRequest { group_id: request.group_id.clone(), topics: accepted });
     let mut deleted = response(ctx.state.coordinator.ask(&ctx.request_context(version), &asked).await)?;
@@ -38,7 +38,7 @@ pub async fn handle(
         for topic in deleted.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
             ctx.audit(|| format!("deleted offsets of group {} for topic {}", request.group_id, topic.name));
         }
-        deleted.topics = merged(refused, deleted.topics);
+        deleted.topics = merged(rejected, deleted.topics);
     }
     Ok(deleted)
 }
@@ -46,36 +46,36 @@ pub async fn handle(
 /// The partitions without a refusal, and the answer for the others.
 fn split(
     topics: Vec<OffsetDeleteRequestTopic>,
-    refusal: impl Fn(&str, i32) -> Option<ErrorCode>,
+    rejection: impl Fn(&str, i32) -> Option<ErrorCode>,
 ) -> (Vec<OffsetDeleteRequestTopic>, Vec<OffsetDeleteResponseTopic>) {
-    let (mut accepted, mut refused) = (Vec::with_capacity(topics.len()), Vec::new());
+    let (mut accepted, mut rejected) = (Vec::with_capacity(topics.len()), Vec::new());
     for OffsetDeleteRequestTopic { name, mut partitions } in topics {
-        let mut refused_here = Vec::new();
+        let mut rejected_here = Vec::new();
         partitions.retain(|partition| {
-            let error = refusal(&name, partition.partition_index);
-            refused_here.extend(error.map(|error| OffsetDeleteResponsePartition {
+            let error = rejection(&name, partition.partition_index);
+            rejected_here.extend(error.map(|error| OffsetDeleteResponsePartition {
                 partition_index: partition.partition_index,
                 error_code: error.code(),
             }));
             error.is_none()
         });
-        if !refused_here.is_empty() {
-            refused.push(OffsetDeleteResponseTopic { name: name.clone(), partitions: refused_here });
+        if !rejected_here.is_empty() {
+            rejected.push(OffsetDeleteResponseTopic { name: name.clone(), partitions: rejected_here });
         }
         if !partitions.is_empty() {
             accepted.push(OffsetDeleteRequestTopic { name, partitions });
         }
     }
-    (accepted, refused)
+    (accepted, rejected)
 }
 
 /// Both answers, with each topic once, as Kafka writes them.
 fn merged(
-    refused: Vec<OffsetDeleteResponseTopic>,
+    rejected: Vec<OffsetDeleteResponseTopic>,
     deleted: Vec<OffsetDeleteResponseTopic>,
 ) -> Vec<OffsetDeleteResponseTopic> {
     let mut topics: BTreeMap<Str, Vec<OffsetDeleteResponsePartition>> = BTreeMap::new();
-    for topic in refused.into_iter().chain(deleted) {
+    for topic in rejected.into_iter().chain(deleted) {
         topics.entry(topic.name).or_default().extend(topic.partitions);
     }
     topics.into_iter().map(|(name, partitions)| OffsetDeleteResponseTopic { name, partitions }).collect()
@@ -102,17 +102,17 @@ mod tests {
             partitions: vec![partition(0), partition(7)],
         };
         let missing = ErrorCode::UnknownTopicOrPartition;
-        let refusal = |topic: &str, partition| (topic == "gone" || partition == 7).then_some(missing);
-        let (accepted, refused) = split(vec![topic("a"), topic("gone")], refusal);
+        let rejection = |topic: &str, partition| (topic == "gone" || partition == 7).then_some(missing);
+        let (accepted, rejected) = split(vec![topic("a"), topic("gone")], rejection);
         let only = OffsetDeleteRequestTopic { partitions: vec![partition(0)], ..topic("a") };
         assert_eq!(accepted, [only]);
 
-        let answer = |partition_index, error_code| OffsetDeleteResponsePartition { partition_index, error_code };
-        let deleted = OffsetDeleteResponseTopic { name: Str::copy_from("a"), partitions: vec![answer(0, 0)] };
+        let respond = |partition_index, error_code| OffsetDeleteResponsePartition { partition_index, error_code };
+        let deleted = OffsetDeleteResponseTopic { name: Str::copy_from("a"), partitions: vec![respond(0, 0)] };
         let told: Vec<_> =
-            merged(refused, vec![deleted]).into_iter().map(|t| (t.name.to_string(), t.partitions)).collect();
+            merged(rejected, vec![deleted]).into_iter().map(|t| (t.name.to_string(), t.partitions)).collect();
         let code = missing.code();
-        let expected = [("a", [answer(7, code), answer(0, 0)]), ("gone", [answer(0, code), answer(7, code)])];
+        let expected = [("a", [respond(7, code), respond(0, 0)]), ("gone", [respond(0, code), respond(7, code)])];
         assert_eq!(told, expected.map(|(name, partitions)| (name.to_owned(), partitions.to_vec())));
     }
 }

@@ -48,8 +48,8 @@ pub async fn handle(
     let asked = asked.unwrap_or_default();
     // Without the offsets topic nothing was ever committed, so "no offset" is correct.
     let may_have_offsets = ctx.state.metadata.load().topic_by_name(OFFSETS_TOPIC).is_some();
-    let refused: &[_] = if may_have_offsets || version < ERROR_ON_TOP_FROM { &asked } else { &[] };
-    Ok(respond_one(refused, fetched, version))
+    let rejected: &[_] = if may_have_offsets || version < ERROR_ON_TOP_FROM { &asked } else { &[] };
+    Ok(respond_one(rejected, fetched, version))
 }
 
 fn with_id_to_come(topic: &OffsetFetchRequestTopic) -> OffsetFetchRequestTopics {
@@ -65,7 +65,7 @@ async fn fetch(
     version: i16,
 ) -> Result<OffsetFetchResponseGroup, CloseReason> {
     if !ctx.is_authorized(Operation::Describe, Resource::Group(&group.group_id)) {
-        return response(ask(group).refusal(version, ErrorCode::GroupAuthorizationFailed));
+        return response(ask(group).rejection(version, ErrorCode::GroupAuthorizationFailed));
     }
     let image = ctx.state.metadata.load();
     // Topics that are known by neither name nor id are answered here; none of them has offsets.
@@ -73,7 +73,7 @@ async fn fetch(
     group.topics = group.topics.map(|topics| {
         let find = |topic: OffsetFetchRequestTopics| {
             let found = identify(ctx, &image, topic, version);
-            found.map_err(|(topic, error)| unknown.push(refuse(topic, error))).ok()
+            found.map_err(|(topic, error)| unknown.push(reject(topic, error))).ok()
         };
         topics.into_iter().filter_map(find).collect()
     });
@@ -128,32 +128,32 @@ fn is_visible(ctx: &Context, image: &MetadataImage, topic: &mut OffsetFetchRespo
     version < TOPIC_IDS_FROM && ctx.permits(Operation::Describe, Resource::Topic(&topic.name))
 }
 
-fn refuse(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchResponseTopics {
-    let refused = |partition_index| OffsetFetchResponsePartitions {
+fn reject(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchResponseTopics {
+    let rejected = |partition_index| OffsetFetchResponsePartitions {
         partition_index,
         committed_offset: NONE,
         committed_leader_epoch: -1,
         metadata: Some(Str::default()),
         error_code: error.code(),
     };
-    let partitions = topic.partition_indexes.into_iter().map(refused).collect();
+    let partitions = topic.partition_indexes.into_iter().map(rejected).collect();
     OffsetFetchResponseTopics { topic_id: topic.topic_id, name: topic.name, partitions }
 }
 
 /// One group's answer in the form of the versions that have only one.
 ///
-/// An error of the group is repeated with each partition of `refused`. From version 2 on Kafka names
+/// An error of the group is repeated with each partition of `rejected`. From version 2 on Kafka names
 /// it only on top, where some clients (aiokafka) do not look: while a coordinator moves, they would
 /// see "no offset", and read from the beginning or the end.
 fn respond_one(
-    refused: &[OffsetFetchRequestTopic],
+    rejected: &[OffsetFetchRequestTopic],
     fetched: OffsetFetchResponseGroup,
     version: i16,
 ) -> OffsetFetchResponse {
     let error = ErrorCode::from_code(fetched.error_code);
     let topics = match error {
         ErrorCode::None => fetched.topics,
-        _ => refused.iter().map(|topic| refuse(with_id_to_come(topic), error)).collect(),
+        _ => rejected.iter().map(|topic| reject(with_id_to_come(topic), error)).collect(),
     };
     let topics = topics.into_iter().map(|topic| one_topic(topic, version)).collect();
     OffsetFetchResponse { topics, error_code: error.code(), ..Default::default() }

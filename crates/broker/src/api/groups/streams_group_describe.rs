@@ -43,9 +43,9 @@ async fn describe(
 ) -> Result<DescribedGroup, CloseReason> {
     let request = Request::DescribeStreamsGroup(group_id.clone());
     let reply = if !serves_streams_groups(&ctx.state) {
-        request.refusal(version, ErrorCode::UnsupportedVersion)
+        request.rejection(version, ErrorCode::UnsupportedVersion)
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
-        request.refusal(version, ErrorCode::GroupAuthorizationFailed)
+        request.rejection(version, ErrorCode::GroupAuthorizationFailed)
     } else {
         ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     };
@@ -58,10 +58,10 @@ async fn describe(
         return Ok(*described);
     }
     if !may_see_topics(ctx, &described) {
-        return match request.refusal(version, ErrorCode::TopicAuthorizationFailed) {
-            Reply::DescribeStreamsGroup(refused) => {
+        return match request.rejection(version, ErrorCode::TopicAuthorizationFailed) {
+            Reply::DescribeStreamsGroup(rejected) => {
                 let message = "The described group uses topics that the client is not authorized to describe.";
-                Ok(DescribedGroup { error_message: Some(message.into()), ..*refused })
+                Ok(DescribedGroup { error_message: Some(message.into()), ..*rejected })
             }
             other => Err(CloseReason::because(format!("a StreamsGroupDescribe was rejected with {other:?}"))),
         };

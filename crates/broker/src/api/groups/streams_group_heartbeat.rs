@@ -17,12 +17,12 @@ pub async fn handle(
     request: StreamsGroupHeartbeatRequest,
     version: i16,
 ) -> Result<StreamsGroupHeartbeatResponse, CloseReason> {
-    let refused = check(ctx, &request);
+    let rejected = check(ctx, &request);
     let sender = Subscriber { caller: ctx.caller.clone(), authorizer: ctx.authorizer().clone() };
     let request = Request::StreamsGroupHeartbeat(request, sender);
-    let reply = match refused {
+    let reply = match rejected {
         Ok(()) => ctx.state.coordinator.ask(&ctx.request_context(version), &request).await,
-        Err(error) => request.refusal(version, error),
+        Err(error) => request.rejection(version, error),
     };
     match reply {
         Reply::StreamsGroupHeartbeat(response) => Ok(*response),

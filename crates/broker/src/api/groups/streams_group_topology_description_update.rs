@@ -7,10 +7,10 @@ use raftsman_protocol::messages::streams_group_topology_description_update::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
-refusable!(UpdateRequest, Group(group_id), UpdateResponse {});
+rejectable!(UpdateRequest, Group(group_id), UpdateResponse {});
 
 pub async fn handle(_ctx: &Context, _request: UpdateRequest, _version: i16) -> Result<UpdateResponse, CloseReason> {
     Ok(UpdateResponse {

@@ -3,10 +3,10 @@
 use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
-refusable!(SyncGroupRequest, Group(group_id), SyncGroupResponse {});
+rejectable!(SyncGroupRequest, Group(group_id), SyncGroupResponse {});
 
 /// Answers when the leader's assignment is stored.
 pub async fn handle(ctx: &Context, request: SyncGroupRequest, version: i16) -> Result<SyncGroupResponse, CloseReason> {

@@ -39,21 +39,21 @@ pub async fn handle(
     let producer =
         TransactionalProducer { id: ProducerId(request.producer_id), epoch: ProducerEpoch(request.producer_epoch) };
     let commit = offset_commit(request);
-    let refused = if !ctx.is_authorized(Operation::Write, Resource::TransactionalId(&transactional_id)) {
+    let rejected = if !ctx.is_authorized(Operation::Write, Resource::TransactionalId(&transactional_id)) {
         Some(ErrorCode::TransactionalIdAuthorizationFailed)
     } else if !ctx.is_authorized(Operation::Read, Resource::Group(&commit.group_id)) {
         Some(ErrorCode::GroupAuthorizationFailed)
     } else {
         None
     };
-    let answer = match refused {
-        Some(error) => offset_commit::response(Request::TxnOffsetCommit(producer, commit).refusal(version, error)),
+    let reply = match rejected {
+        Some(error) => offset_commit::response(Request::TxnOffsetCommit(producer, commit).rejection(version, error)),
         None => {
             let store = async |known| store(ctx, transactional_id, producer, known, version).await;
             offset_commit::commit(ctx, commit, version >= TOPIC_IDS_FROM, store).await
         }
     };
-    answer.map(|answer| response(answer, version))
+    reply.map(|reply| response(reply, version))
 }
 
 /// Makes sure that the group belongs to the transaction, and stores the offsets.
@@ -66,14 +66,14 @@ async fn store(
 ) -> Result<OffsetCommitResponse, CloseReason> {
     let group_id = commit.group_id.clone();
     let request = Request::TxnOffsetCommit(producer, commit);
-    let refuse = |error| offset_commit::response(request.refusal(version, error));
+    let reject = |error| offset_commit::response(request.rejection(version, error));
     ctx.state.coordinator.wait_until_loaded(&request).await;
     let verification = match ctx.state.coordinator.begin_verification(&request, producer.id) {
         Ok(verification) => verification,
-        Err(error) => return refuse(error),
+        Err(error) => return reject(error),
     };
     let image = ctx.state.metadata.load();
-    let Some(offsets) = image.topic_by_name(OFFSETS_TOPIC) else { return refuse(ErrorCode::NotCoordinator) };
+    let Some(offsets) = image.topic_by_name(OFFSETS_TOPIC) else { return reject(ErrorCode::NotCoordinator) };
     let partition = partition_for(&group_id, i32::try_from(offsets.partitions.len()).unwrap_or(i32::MAX));
     let asked = AddPartitions {
         transactional_id,
@@ -96,12 +96,12 @@ async fn store(
             };
             offset_commit::response(reply)
         }
-        error => refuse(refusal_by_transaction(error, version)),
+        error => reject(rejection_by_transaction(error, version)),
     }
 }
 
 /// What a client is told when the transaction's coordinator has refused the group.
-fn refusal_by_transaction(error: ErrorCode, version: i16) -> ErrorCode {
+fn rejection_by_transaction(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
@@ -151,8 +151,8 @@ fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     }
 }
 
-fn response(answer: OffsetCommitResponse, version: i16) -> TxnOffsetCommitResponse {
-    let topics = answer.topics.into_iter().map(|topic| TxnOffsetCommitResponseTopic {
+fn response(response: OffsetCommitResponse, version: i16) -> TxnOffsetCommitResponse {
+    let topics = response.topics.into_iter().map(|topic| TxnOffsetCommitResponseTopic {
         topic_id: topic.topic_id,
         name: topic.name,
         partitions: topic
@@ -185,7 +185,7 @@ mod tests {
             (ErrorCode::ConcurrentTransactions, 5, ErrorCode::ConcurrentTransactions),
         ];
         for (error, version, expected) in cases {
-            assert_eq!(refusal_by_transaction(error, version), expected, "{error} in version {version}");
+            assert_eq!(rejection_by_transaction(error, version), expected, "{error} in version {version}");
         }
         assert_eq!(known_error(ErrorCode::StaleMemberEpoch, 5), ErrorCode::IllegalGeneration);
         assert_eq!(known_error(ErrorCode::StaleMemberEpoch, 6), ErrorCode::StaleMemberEpoch);

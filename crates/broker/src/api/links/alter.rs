@@ -10,19 +10,19 @@ use raftsman_types::ErrorCode;
 
 use crate::api::admin::forward::{Forwarded, forward};
 use crate::api::admin::forwarded::{TIMEOUT_MS, next};
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
 const DENIED: &str = "Managing cluster links requires the Alter permission on the cluster.";
 
-refusable!(AlterLinkRequest, Cluster, AlterLinkResponse { error_message: Some(DENIED.into()) });
+rejectable!(AlterLinkRequest, Cluster, AlterLinkResponse { error_message: Some(DENIED.into()) });
 
 impl Forwarded for AlterLinkRequest {
     fn timeout_ms(&self) -> i32 {
         TIMEOUT_MS
     }
 
-    fn answered(&self, _version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> AlterLinkResponse {
+    fn responded(&self, _version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> AlterLinkResponse {
         let (error_code, error_message) = next(results);
         AlterLinkResponse { error_code, error_message, ..Default::default() }
     }

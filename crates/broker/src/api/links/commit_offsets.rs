@@ -31,7 +31,7 @@ use raftsman_protocol::messages::offset_delete::{
 use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use raftsman_types::{BrokerId, Caller, ErrorCode, Offset, TopicId, Uuid};
 
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::groups::{offset_commit, offset_delete, offset_fetch};
 use crate::api::share::{alter_share_group_offsets, delete_share_group_offsets, describe_share_group_offsets};
 use crate::api::{CloseReason, Context, internal_topics};
@@ -45,7 +45,7 @@ const LIST_GROUPS_VERSION: i16 = 5;
 /// A group's offsets with their metadata, by topic ID and partition.
 type StoredOffsets = BTreeMap<(Uuid, i32), (Offset, Str)>;
 
-refusable!(CommitLinkOffsetsRequest, Cluster, CommitLinkOffsetsResponse {});
+rejectable!(CommitLinkOffsetsRequest, Cluster, CommitLinkOffsetsResponse {});
 
 pub async fn handle(
     ctx: &Context,
@@ -58,7 +58,7 @@ pub async fn handle(
     }
     let node = Context {
         caller: Caller::NODE,
-        rights: &[
+        permissions: &[
             (Operation::Read, ResourceType::Topic),
             (Operation::Describe, ResourceType::Topic),
             (Operation::Describe, ResourceType::Group),

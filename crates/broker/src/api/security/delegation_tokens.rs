@@ -57,7 +57,7 @@ async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16
         return forward(ctx, request, version).await;
     }
     let error_code = ErrorCode::DelegationTokenRequestNotAllowed.code().into();
-    Ok(request.answered(version, &mut repeat(OperationResult { error_code, ..Default::default() })))
+    Ok(request.responded(version, &mut repeat(OperationResult { error_code, ..Default::default() })))
 }
 
 /// Lists the tokens that name the caller or that it has a right to see. `owners` keeps only those
@@ -67,10 +67,10 @@ pub async fn describe(
     request: DescribeDelegationTokenRequest,
     _version: i16,
 ) -> Result<DescribeDelegationTokenResponse, CloseReason> {
-    let refused =
+    let rejected =
         |code: ErrorCode| Ok(DescribeDelegationTokenResponse { error_code: code.code(), ..Default::default() });
-    let Some(caller) = requester(ctx) else { return refused(ErrorCode::DelegationTokenRequestNotAllowed) };
-    let Some(key) = &ctx.state.config().token_key else { return refused(ErrorCode::DelegationTokenAuthDisabled) };
+    let Some(caller) = requester(ctx) else { return rejected(ErrorCode::DelegationTokenRequestNotAllowed) };
+    let Some(key) = &ctx.state.config().token_key else { return rejected(ErrorCode::DelegationTokenAuthDisabled) };
     let wanted: Option<BTreeSet<&str>> = request.owners.as_ref().map(|owners| {
         owners.iter().filter(|owner| owner.principal_type == USER).map(|owner| &*owner.principal_name).collect()
     });

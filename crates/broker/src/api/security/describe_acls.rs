@@ -9,10 +9,10 @@ use raftsman_protocol::messages::describe_acls::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
+use crate::api::authorize::{CLUSTER_REJECTION, rejectable};
 use crate::api::{CloseReason, Context, Node};
 
-refusable!(DescribeAclsRequest, Cluster, DescribeAclsResponse { error_message: Some(CLUSTER_REFUSAL.into()) });
+rejectable!(DescribeAclsRequest, Cluster, DescribeAclsResponse { error_message: Some(CLUSTER_REJECTION.into()) });
 
 pub async fn handle(
     ctx: &Context<impl Node>,

@@ -11,13 +11,13 @@ use raftsman_protocol::messages::describe_user_scram_credentials::{
 };
 use raftsman_types::{ErrorCode, ScramMechanism};
 
-use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
+use crate::api::authorize::{CLUSTER_REJECTION, rejectable};
 use crate::api::{CloseReason, Context, Node};
 
-refusable!(
+rejectable!(
     DescribeUserScramCredentialsRequest,
     Cluster,
-    DescribeUserScramCredentialsResponse { error_message: Some(CLUSTER_REFUSAL.into()) }
+    DescribeUserScramCredentialsResponse { error_message: Some(CLUSTER_REJECTION.into()) }
 );
 
 /// Answers for each user that is named; without names, for all that have credentials.

@@ -9,10 +9,10 @@ use raftsman_protocol::messages::alter_share_group_offsets::{
 use raftsman_types::{ErrorCode, Uuid};
 
 use super::offsets::{ask, topics_of};
-use crate::api::authorize::{Operation, Resource, refusable};
+use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context, internal_topics};
 
-refusable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
+rejectable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
 
 /// Answers once the offsets are stored.
 pub async fn handle(
@@ -20,7 +20,7 @@ pub async fn handle(
     request: AlterShareGroupOffsetsRequest,
     _version: i16,
 ) -> Result<AlterShareGroupOffsetsResponse, CloseReason> {
-    let refuse = |error: ErrorCode| AlterShareGroupOffsetsResponse { error_code: error.code(), ..Default::default() };
+    let reject = |error: ErrorCode| AlterShareGroupOffsetsResponse { error_code: error.code(), ..Default::default() };
     let group = request.group_id;
     let topics: Vec<(AlterShareGroupOffsetsRequestTopic, Result<Uuid, ErrorCode>)> = request
         .topics
@@ -32,8 +32,8 @@ pub async fn handle(
     let added = topics.iter().filter_map(|(_, id)| id.ok()).collect();
     let epoch = match topics_of(ctx, &group, ShareTopicsChange { added, removed: Vec::new() }).await {
         Ok((true, epoch, _)) => epoch,
-        Ok(_) => return Ok(refuse(ErrorCode::NonEmptyGroup)),
-        Err(error) => return Ok(refuse(error)),
+        Ok(_) => return Ok(reject(ErrorCode::NonEmptyGroup)),
+        Err(error) => return Ok(reject(error)),
     };
     // No member may have joined any share group yet.
     internal_topics::create_share_state_topic(ctx).await;

@@ -9,10 +9,10 @@ use raftsman_types::{ErrorCode, Uuid};
 
 use super::alter_share_group_offsets::find;
 use super::offsets::{delete_partitions, topics_of};
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
-refusable!(DeleteShareGroupOffsetsRequest, Group(group_id), DeleteShareGroupOffsetsResponse {});
+rejectable!(DeleteShareGroupOffsetsRequest, Group(group_id), DeleteShareGroupOffsetsResponse {});
 
 /// Answers once nothing is stored of the topics.
 pub async fn handle(
@@ -20,12 +20,12 @@ pub async fn handle(
     request: DeleteShareGroupOffsetsRequest,
     _version: i16,
 ) -> Result<DeleteShareGroupOffsetsResponse, CloseReason> {
-    let refuse = |error: ErrorCode| DeleteShareGroupOffsetsResponse { error_code: error.code(), ..Default::default() };
+    let reject = |error: ErrorCode| DeleteShareGroupOffsetsResponse { error_code: error.code(), ..Default::default() };
     let group = request.group_id;
     let known = match topics_of(ctx, &group, ShareTopicsChange::default()).await {
         Ok((true, _, known)) => known,
-        Ok(_) => return Ok(refuse(ErrorCode::NonEmptyGroup)),
-        Err(error) => return Ok(refuse(error)),
+        Ok(_) => return Ok(reject(ErrorCode::NonEmptyGroup)),
+        Err(error) => return Ok(reject(error)),
     };
     let (mut responses, mut removed) = (Vec::new(), Vec::new());
     for topic in request.topics {
@@ -50,6 +50,6 @@ pub async fn handle(
     }
     match topics_of(ctx, &group, ShareTopicsChange { added: Vec::new(), removed }).await {
         Ok(_) => Ok(DeleteShareGroupOffsetsResponse { responses, ..Default::default() }),
-        Err(error) => Ok(refuse(error)),
+        Err(error) => Ok(reject(error)),
     }
 }

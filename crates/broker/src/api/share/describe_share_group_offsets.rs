@@ -120,7 +120,7 @@ async fn latest(ctx: &Context, name: &Str, at: TopicIdPartition) -> Option<Offse
     let partition = ListOffsetsPartition { partition_index: at.partition, timestamp: LATEST, ..Default::default() };
     let topics = vec![ListOffsetsTopic { name: name.clone(), partitions: vec![partition] }];
     let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
-    let answer = ctx.state.transactions.peers().ask(leader, &request, LIST_OFFSETS_VERSION, TIMEOUT).await.ok()?;
-    let found = answer.topics.into_iter().flat_map(|topic| topic.partitions).next()?;
+    let response = ctx.state.transactions.peers().ask(leader, &request, LIST_OFFSETS_VERSION, TIMEOUT).await.ok()?;
+    let found = response.topics.into_iter().flat_map(|topic| topic.partitions).next()?;
     (found.error_code == ErrorCode::None.code()).then_some(found.offset)
 }

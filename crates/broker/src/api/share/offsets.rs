@@ -10,7 +10,7 @@ use super::serves_share_groups;
 use crate::api::Context;
 
 /// How long administrators wait for a share coordinator.
-const PATIENCE: Duration = Duration::from_secs(5);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Applies `change` and returns the topics that the group has read.
 pub(super) async fn topics_of(
@@ -33,7 +33,7 @@ pub(super) async fn topics_of(
 /// Asks the share coordinator of a partition.
 pub(super) async fn ask(ctx: &Context, group: &Str, topic: Uuid, partition: i32, action: Action) -> share_state::Reply {
     let key = Key { group: group.detached(), topic, partition };
-    ctx.state.share_states.ask(&share_state::Request { key, action }, PATIENCE).await
+    ctx.state.share_states.ask(&share_state::Request { key, action }, WAIT_TIMEOUT).await
 }
 
 /// Deletes what is stored of partitions. Returns the first error.

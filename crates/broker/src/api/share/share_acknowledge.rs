@@ -22,12 +22,12 @@ pub async fn handle(
 ) -> Result<ShareAcknowledgeResponse, CloseReason> {
     let (group, member) = (request.group_id.clone(), request.member_id.clone());
     Ok(match check_member(ctx, group.as_ref(), member.as_ref()) {
-        Ok(who) => acknowledge(ctx, who, request).await.unwrap_or_else(refusal),
-        Err(error) => refusal(error),
+        Ok(who) => acknowledge(ctx, who, request).await.unwrap_or_else(rejection),
+        Err(error) => rejection(error),
     })
 }
 
-fn refusal(error: ErrorCode) -> ShareAcknowledgeResponse {
+fn rejection(error: ErrorCode) -> ShareAcknowledgeResponse {
     ShareAcknowledgeResponse { error_code: error.code(), ..Default::default() }
 }
 

@@ -21,7 +21,7 @@ use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::fetch_memory::await_memory;
 use crate::api::internal_topics;
-use crate::api::{Answered, CloseReason, Context};
+use crate::api::{CloseReason, Context, HandlerResponse};
 use crate::share::{AcquiredBatches, FINAL, FIRST, SessionPartitions, ShareGroupSettings};
 
 /// The mode in which a member gets at most as many records as it asks for (KIP-1206).
@@ -29,7 +29,7 @@ const RECORD_LIMIT: i8 = 1;
 /// The pause before a partition is read again whose share coordinator was not available.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
 /// How many of the partitions that a request adds to its session are loaded at a time.
-const LOADING_MAX: usize = 256;
+const MAX_LOADING: usize = 256;
 
 /// What was found in each partition.
 type FetchResults = BTreeMap<TopicIdPartition, Result<AcquiredBatches, ErrorCode>>;
@@ -40,21 +40,21 @@ pub async fn handle(
     ctx: &Context,
     request: ShareFetchRequest,
     _version: i16,
-) -> Result<Answered<ShareFetchResponse>, CloseReason> {
+) -> Result<HandlerResponse<ShareFetchResponse>, CloseReason> {
     let (group, member) = (request.group_id.clone(), request.member_id.clone());
-    let (room, mut memory) = (ctx.quotas.fetch_room(), ctx.state.responses.reservation());
+    let (space, mut memory) = (ctx.quotas.fetch_space(), ctx.state.responses.reservation());
     let response = match check_member(ctx, group.as_ref(), member.as_ref()) {
-        Ok(who) => fetch(ctx, who, &request, room.ok(), &mut memory).await.unwrap_or_else(refusal),
-        Err(error) => refusal(error),
+        Ok(who) => fetch(ctx, who, &request, space.ok(), &mut memory).await.unwrap_or_else(rejection),
+        Err(error) => rejection(error),
     };
     // Acquired records are always sent. Otherwise they would be locked for nobody.
     let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
     let bytes = partitions.filter_map(|partition| partition.records.as_ref()).map(Records::len).sum();
-    let throttle = room.err().unwrap_or_else(|| ctx.quotas.charge_fetch(bytes));
-    Ok(Answered { response: Some(response), throttle, memory: Some(memory) })
+    let throttle = space.err().unwrap_or_else(|| ctx.quotas.charge_fetch(bytes));
+    Ok(HandlerResponse { response: Some(response), throttle, memory: Some(memory) })
 }
 
-fn refusal(error: ErrorCode) -> ShareFetchResponse {
+fn rejection(error: ErrorCode) -> ShareFetchResponse {
     ShareFetchResponse { error_code: error.code(), ..Default::default() }
 }
 
@@ -138,19 +138,21 @@ fn said(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, E
 
 /// The partitions that the request names: those that the member may read, and the others.
 fn named_partitions(ctx: &Context, request: &ShareFetchRequest) -> (Vec<TopicIdPartition>, FetchResults) {
-    let (mut allowed, mut refused) = (Vec::new(), FetchResults::new());
+    let (mut allowed, mut rejected) = (Vec::new(), FetchResults::new());
     for topic in &request.topics {
         for asked in &topic.partitions {
             let partition = asked.partition_index;
             match resolve(ctx, topic.topic_id, partition) {
                 Ok(at) => allowed.push(at),
                 Err(error) => {
-                    drop(refused.insert(TopicIdPartition { topic_id: TopicId(topic.topic_id), partition }, Err(error)));
+                    drop(
+                        rejected.insert(TopicIdPartition { topic_id: TopicId(topic.topic_id), partition }, Err(error)),
+                    );
                 }
             }
         }
     }
-    (allowed, refused)
+    (allowed, rejected)
 }
 
 fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
@@ -170,7 +172,7 @@ async fn load(
 ) -> BTreeMap<TopicIdPartition, ErrorCode> {
     let each = stream::iter(partitions.to_vec())
         .map(|at| async move { ctx.state.share.partition(group, at, terms).await.err().map(|error| (at, error)) });
-    let failed: Vec<_> = each.buffer_unordered(LOADING_MAX).collect().await;
+    let failed: Vec<_> = each.buffer_unordered(MAX_LOADING).collect().await;
     failed.into_iter().flatten().collect()
 }
 
@@ -215,20 +217,20 @@ impl Fetch<'_> {
         let Fetch { ctx, request, .. } = *self;
         let bytes_max =
             usize::try_from(request.max_bytes).unwrap_or(0).min(ctx.state.config.fetch_max_bytes).min(quota_bytes);
-        let (mut bytes, mut room, mut is_full) = (0, i64::from(request.max_records), false);
-        while room > 0
+        let (mut bytes, mut space, mut is_full) = (0, i64::from(request.max_records), false);
+        while space > 0
             && !is_full
             && (bytes == 0 || bytes < bytes_max)
             && let Some(at) = self.partitions.take_due()
         {
             // If the request is dropped while it reads, the next one reads this partition.
             self.partitions.look_again(at, Some(Duration::ZERO));
-            match self.read_one(at, room, (bytes_max.saturating_sub(bytes), bytes == 0)).await {
+            match self.read_one(at, space, (bytes_max.saturating_sub(bytes), bytes == 0)).await {
                 Ok((batches, look_again)) => {
                     self.partitions.look_again(at, look_again);
-                    is_full = batches.is_answer_full;
+                    is_full = batches.is_response_full;
                     if !batches.acquired.is_empty() {
-                        (bytes, room) = (bytes + batches.bytes(), room - batches.count());
+                        (bytes, space) = (bytes + batches.bytes(), space - batches.count());
                         ctx.state.replicas.count_sent(at, batches.bytes());
                         self.results.insert(at, Ok(batches));
                     } else if is_full {

@@ -36,9 +36,9 @@ async fn describe(
 ) -> Result<DescribedGroup, CloseReason> {
     let request = Request::DescribeShareGroup(group_id.clone());
     let reply = if !serves_share_groups(&ctx.state) {
-        request.refusal(version, ErrorCode::UnsupportedVersion)
+        request.rejection(version, ErrorCode::UnsupportedVersion)
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
-        request.refusal(version, ErrorCode::GroupAuthorizationFailed)
+        request.rejection(version, ErrorCode::GroupAuthorizationFailed)
     } else {
         ctx.state.coordinator.ask(&ctx.request_context(version), &request).await
     };

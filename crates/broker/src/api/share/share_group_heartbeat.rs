@@ -15,15 +15,15 @@ pub async fn handle(
     request: ShareGroupHeartbeatRequest,
     version: i16,
 ) -> Result<ShareGroupHeartbeatResponse, CloseReason> {
-    let refused = check(ctx, &request);
-    if refused.is_ok() {
+    let rejected = check(ctx, &request);
+    if rejected.is_ok() {
         // The member's fetches need it.
         internal_topics::create_share_state_topic(ctx).await;
     }
     let request = Request::ShareGroupHeartbeat(request);
-    let reply = match refused {
+    let reply = match rejected {
         Ok(()) => ctx.state.coordinator.ask(&ctx.request_context(version), &request).await,
-        Err(error) => request.refusal(version, error),
+        Err(error) => request.rejection(version, error),
     };
     match reply {
         Reply::ShareGroupHeartbeat(response) => Ok(*response),

@@ -149,8 +149,8 @@ async fn a_brokers_settings_hide_its_secrets() {
     let defaults = describe(&broker, BROKER, "", None).await;
     assert_eq!(defaults.configs.iter().map(|e| &*e.name).collect::<Vec<_>>(), ["log.retention.ms"]);
     for (kind, name) in [(BROKER, "2"), (BROKER, "one"), (8, "2"), (99, "x")] {
-        let refused = describe(&broker, kind, name, None).await;
-        assert_eq!(refused.error_code, ErrorCode::InvalidRequest.code(), "{kind} {name}");
+        let rejected = describe(&broker, kind, name, None).await;
+        assert_eq!(rejected.error_code, ErrorCode::InvalidRequest.code(), "{kind} {name}");
     }
 }
 
@@ -186,15 +186,15 @@ async fn changes_without_a_controller_time_out() {
 }
 
 #[tokio::test]
-async fn a_request_that_no_controller_takes_is_refused_before_it_is_sent() {
+async fn a_request_that_no_controller_takes_is_rejected_before_it_is_sent() {
     let broker = TestBroker::of_cluster();
     let config = CreatableTopicConfig { name: Str::from("retention.ms"), value: Some("x".repeat(30_000).into()) };
     let configs = vec![config; 300];
     let topic = CreatableTopic { name: Str::from("a"), num_partitions: 1, configs, ..Default::default() };
     let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 1, ..Default::default() };
-    let refused = broker.ask(&request, 7).await.unwrap().topics.remove(0);
-    assert_eq!(refused.error_code, ErrorCode::InvalidRequest.code());
-    assert!(refused.error_message.unwrap().contains("split it into several"));
+    let rejected = broker.ask(&request, 7).await.unwrap().topics.remove(0);
+    assert_eq!(rejected.error_code, ErrorCode::InvalidRequest.code());
+    assert!(rejected.error_message.unwrap().contains("split it into several"));
 }
 
 #[tokio::test]

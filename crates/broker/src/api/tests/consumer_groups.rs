@@ -33,9 +33,9 @@ async fn join(sole: &SoleBroker) -> ConsumerGroupHeartbeatResponse {
         ..Default::default()
     };
     loop {
-        let answer = sole.broker.ask(&request, 1).await.unwrap();
-        if ErrorCode::from_code(answer.error_code) != ErrorCode::CoordinatorLoadInProgress {
-            return answer;
+        let response = sole.broker.ask(&request, 1).await.unwrap();
+        if ErrorCode::from_code(response.error_code) != ErrorCode::CoordinatorLoadInProgress {
+            return response;
         }
         tokio::task::yield_now().await;
     }

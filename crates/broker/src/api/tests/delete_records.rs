@@ -7,7 +7,7 @@ use raftsman_types::ErrorCode;
 
 use super::TestBroker;
 use super::sole::{SoleBroker, batch};
-use crate::api::data::list_offsets::COMMIT_PATIENCE;
+use crate::api::data::list_offsets::COMMIT_TIMEOUT;
 
 fn request(topics: &[(&str, &[(i32, i64)])]) -> DeleteRecordsRequest {
     let topics = topics.iter().map(|(name, partitions)| DeleteRecordsTopic {
@@ -26,14 +26,14 @@ async fn records_go_and_the_low_watermark_is_told() {
     sole.produce(batch(Compression::None, &["a", "b", "c"]), 9).await;
     sole.committed().await;
     for (version, offset, low_watermark) in [(0, 1, 1), (1, 2, 2), (2, -1, 3)] {
-        let answer = sole.broker.ask(&request(&[("orders", &[(0, offset)])]), version).await.unwrap();
-        let result = &answer.topics[0].partitions[0];
-        assert_eq!((&*answer.topics[0].name, result.partition_index), ("orders", 0));
+        let response = sole.broker.ask(&request(&[("orders", &[(0, offset)])]), version).await.unwrap();
+        let result = &response.topics[0].partitions[0];
+        assert_eq!((&*response.topics[0].name, result.partition_index), ("orders", 0));
         assert_eq!((result.error_code, result.low_watermark), (0, low_watermark), "version {version}");
     }
-    let answer = sole.broker.ask(&request(&[("orders", &[(0, 4), (9, 0)]), ("gone", &[(0, 0)])]), 2).await.unwrap();
+    let response = sole.broker.ask(&request(&[("orders", &[(0, 4), (9, 0)]), ("gone", &[(0, 0)])]), 2).await.unwrap();
     let codes: Vec<(i16, i64)> =
-        answer.topics.iter().flat_map(|t| &t.partitions).map(|p| (p.error_code, p.low_watermark)).collect();
+        response.topics.iter().flat_map(|t| &t.partitions).map(|p| (p.error_code, p.low_watermark)).collect();
     let unknown = ErrorCode::UnknownTopicOrPartition.code();
     assert_eq!(codes, [(ErrorCode::OffsetOutOfRange.code(), -1), (unknown, -1), (unknown, -1)]);
 }
@@ -62,17 +62,17 @@ async fn segments_that_one_step_cannot_remove_are_removed_later() {
 /// The client's timeout is for followers, and there are none. Records that were just written can be
 /// deleted, too.
 #[tokio::test]
-async fn a_lone_replica_deletes_without_any_time() {
+async fn delete_records_with_zero_timeout_succeeds_on_one_replica() {
     let sole = SoleBroker::new(&[]);
     let mut in_time = 0;
     for offset in 1..8 {
         assert_eq!(sole.produce(batch(Compression::None, &["a"]), 9).await.error_code, 0);
         let at_once = DeleteRecordsRequest { timeout_ms: 0, ..request(&[("orders", &[(0, offset)])]) };
         let asked = Instant::now();
-        let answer = sole.broker.ask(&at_once, 2).await.unwrap();
-        let result = &answer.topics[0].partitions[0];
+        let response = sole.broker.ask(&at_once, 2).await.unwrap();
+        let result = &response.topics[0].partitions[0];
         // If the disk takes longer, the record is not committed yet.
-        if asked.elapsed() < COMMIT_PATIENCE {
+        if asked.elapsed() < COMMIT_TIMEOUT {
             assert_eq!((result.error_code, result.low_watermark), (0, offset));
             in_time += 1;
         }
@@ -83,7 +83,7 @@ async fn a_lone_replica_deletes_without_any_time() {
 #[tokio::test]
 async fn the_brokers_own_topics_and_other_brokers_partitions_are_left_alone() {
     let broker = TestBroker::of_cluster();
-    let answer = broker.ask(&request(&[("__consumer_offsets", &[(0, 0)]), ("orders", &[(1, 0)])]), 2).await.unwrap();
-    assert_eq!(answer.topics[0].partitions[0].error_code, ErrorCode::InvalidTopicException.code());
-    assert_eq!(answer.topics[1].partitions[0].error_code, ErrorCode::NotLeaderOrFollower.code());
+    let response = broker.ask(&request(&[("__consumer_offsets", &[(0, 0)]), ("orders", &[(1, 0)])]), 2).await.unwrap();
+    assert_eq!(response.topics[0].partitions[0].error_code, ErrorCode::InvalidTopicException.code());
+    assert_eq!(response.topics[1].partitions[0].error_code, ErrorCode::NotLeaderOrFollower.code());
 }

@@ -14,9 +14,9 @@ async fn describe(sole: &SoleBroker, topics: Option<&[(&str, i32)]>, version: i1
         };
         asked.iter().map(one).collect()
     });
-    let mut answer = sole.broker.ask(&DescribeLogDirsRequest { topics }, version).await.unwrap();
-    assert_eq!((answer.error_code, answer.results.len()), (0, 1));
-    answer.results.remove(0)
+    let mut response = sole.broker.ask(&DescribeLogDirsRequest { topics }, version).await.unwrap();
+    assert_eq!((response.error_code, response.results.len()), (0, 1));
+    response.results.remove(0)
 }
 
 #[tokio::test]

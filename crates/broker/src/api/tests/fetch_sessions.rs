@@ -62,7 +62,7 @@ fn with_two_topics() -> SoleBroker {
 }
 
 #[tokio::test]
-async fn answers_of_a_session_have_only_what_is_new() {
+async fn responses_of_a_session_have_only_what_is_new() {
     let sole = with_two_topics();
     let (mut reader, first) = Reader::start(&sole).await;
     assert_eq!(told(&first), [(AT.topic_id, false), (QUIET, false)]);
@@ -76,7 +76,7 @@ async fn answers_of_a_session_have_only_what_is_new() {
 }
 
 #[tokio::test]
-async fn a_full_answer_leaves_the_other_partitions_for_their_turn() {
+async fn a_full_response_leaves_the_other_partitions_for_their_turn() {
     let sole = with_two_topics();
     let (mut reader, _) = Reader::start(&sole).await;
     for _ in 0..2 {
@@ -140,7 +140,7 @@ async fn a_session_hears_of_deleted_records() {
 }
 
 #[tokio::test]
-async fn a_session_hears_later_what_a_throttled_answer_left_out() {
+async fn a_session_hears_later_what_a_throttled_response_left_out() {
     let mut sole = with_two_topics();
     sole.set_quota(EACH_CLIENT, QuotaKind::Fetch, Some(1.0));
     let (mut reader, _) = Reader::start(&sole).await;
@@ -162,19 +162,19 @@ async fn a_session_hears_later_what_a_throttled_answer_left_out() {
 }
 
 #[tokio::test]
-async fn requests_out_of_turn_are_refused() {
+async fn requests_out_of_turn_are_rejected() {
     let sole = with_two_topics();
     let (reader, _) = Reader::start(&sole).await;
-    let refused = async |change: &dyn Fn(&mut FetchRequest), version| {
+    let rejected = async |change: &dyn Fn(&mut FetchRequest), version| {
         let mut request = reader.request();
         change(&mut request);
         sole.broker.ask(&request, version).await.unwrap().error_code
     };
-    assert_eq!(refused(&|r| r.session_id ^= 1, VERSION).await, ErrorCode::FetchSessionIdNotFound.code());
-    assert_eq!(refused(&|r| r.session_epoch += 1, VERSION).await, ErrorCode::InvalidFetchSessionEpoch.code());
-    assert_eq!(refused(&|_| (), 12).await, ErrorCode::FetchSessionTopicIdError.code());
-    assert_eq!(refused(&|_| (), VERSION).await, 0, "nothing was spoilt");
-    assert_eq!(refused(&|_| (), VERSION).await, ErrorCode::InvalidFetchSessionEpoch.code(), "a repeated request");
+    assert_eq!(rejected(&|r| r.session_id ^= 1, VERSION).await, ErrorCode::FetchSessionIdNotFound.code());
+    assert_eq!(rejected(&|r| r.session_epoch += 1, VERSION).await, ErrorCode::InvalidFetchSessionEpoch.code());
+    assert_eq!(rejected(&|_| (), 12).await, ErrorCode::FetchSessionTopicIdError.code());
+    assert_eq!(rejected(&|_| (), VERSION).await, 0, "nothing was spoilt");
+    assert_eq!(rejected(&|_| (), VERSION).await, ErrorCode::InvalidFetchSessionEpoch.code(), "a repeated request");
 }
 
 #[tokio::test]

@@ -24,7 +24,7 @@ async fn sequences(sole: &SoleBroker) -> Vec<Bytes> {
 
 /// librdkafka answers OUT_OF_ORDER_SEQUENCE_NUMBER with a new producer epoch, and then sends all unacknowledged records again.
 #[tokio::test]
-async fn a_batch_in_flight_behind_a_refused_one_is_refused_like_it_by_the_new_leader() {
+async fn a_batch_in_flight_behind_a_rejected_one_is_rejected_like_it_by_the_new_leader() {
     let mut sole = SoleBroker::new(&[]);
     assert_eq!(produce(&sole, 0).await, 0);
     sole.elect(None);
@@ -51,7 +51,7 @@ async fn a_producers_second_batch_does_not_overtake_its_first() {
 
 /// Leadership moved away and came back, with the batches that the other leader accepted.
 #[tokio::test]
-async fn a_batch_that_goes_on_where_the_log_ends_is_taken_whatever_was_refused_before() {
+async fn a_batch_that_goes_on_where_the_log_ends_is_taken_whatever_was_rejected_before() {
     let mut sole = SoleBroker::new(&[]);
     assert_eq!(produce(&sole, 0).await, 0);
     sole.elect(None);

@@ -6,7 +6,7 @@ use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::LeaderEpoch;
 
 use super::sole::{SoleBroker, batch, now_ms};
-use crate::api::data::list_offsets::COMMIT_PATIENCE;
+use crate::api::data::list_offsets::COMMIT_TIMEOUT;
 
 const LATEST: i64 = -1;
 
@@ -29,7 +29,7 @@ async fn who_has_written_a_record_finds_it_at_once() {
             _ => (vec![sole.list_offsets(timestamp, 1, 7).await.offset], offset),
         };
         // If the disk takes longer, the answer does not wait for it.
-        if asked.elapsed() < COMMIT_PATIENCE {
+        if asked.elapsed() < COMMIT_TIMEOUT {
             assert_eq!(found, [expected]);
             in_time += 1;
         }
@@ -38,7 +38,7 @@ async fn who_has_written_a_record_finds_it_at_once() {
 }
 
 #[tokio::test]
-async fn what_is_never_committed_holds_up_no_answer_for_long() {
+async fn what_is_never_committed_holds_up_no_response_for_long() {
     let mut sole = SoleBroker::new(&[]);
     sole.produce(batch(Compression::None, &["a"]), 9).await;
     sole.committed().await;

@@ -128,7 +128,7 @@ async fn without_controllers_leaders_stay_and_administrators_are_sent_elsewhere(
 }
 
 #[tokio::test]
-async fn a_fenced_broker_is_not_listed_even_if_it_answers() {
+async fn a_fenced_broker_is_not_listed_even_if_it_responds() {
     let mut image = cluster();
     let fenced = |broker: &BrokerRegistration| BrokerRegistration { state: BrokerState::Fenced, ..broker.clone() };
     image.brokers = image.brokers.iter().map(|(id, broker)| (*id, Arc::new(fenced(broker)))).collect();

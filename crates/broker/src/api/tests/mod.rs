@@ -19,16 +19,16 @@ mod old_formats;
 mod produce_transactions;
 mod quotas;
 mod read_committed;
-mod refusals;
+mod rejections;
 mod schema_validation;
 mod share_groups;
 mod sole;
+mod startup_gate;
 mod stopping;
 mod tool_requests;
 mod topic_settings;
 mod transactions;
 mod versions;
-mod waiting_room;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -192,7 +192,7 @@ impl TestBroker {
         let anonymous = raftsman_types::Caller::of(Principal::anonymous());
         let caller = raftsman_types::Caller { address: Some([127, 0, 0, 1].into()), ..anonymous };
         let dispatched = self.client.lock().dispatch(frame, &caller)?;
-        dispatched.answer.await
+        dispatched.response.await
     }
 
     /// Sends a request in a version and reads its answer.

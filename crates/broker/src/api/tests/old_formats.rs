@@ -35,8 +35,8 @@ async fn old_and_new_clients_share_a_topic() {
         (2, batch(Compression::None, &["i"])),
     ];
     for (i, (version, records)) in written.into_iter().enumerate() {
-        let answer = sole.produce(records, version).await;
-        assert_eq!((answer.error_code, answer.base_offset), (0, 2 * i as i64), "Produce {version}");
+        let response = sole.produce(records, version).await;
+        assert_eq!((response.error_code, response.base_offset), (0, 2 * i as i64), "Produce {version}");
     }
     let all = ["a", "b", "c", "d", "e", "f", "g", "h", "i"];
     let values: Vec<_> = sole.records().await.into_iter().map(|r| r.value.unwrap()).collect();
@@ -65,7 +65,7 @@ async fn old_and_new_clients_share_a_topic() {
 }
 
 #[tokio::test]
-async fn whole_answers_stay_within_the_limit_of_an_old_fetcher() {
+async fn whole_responses_stay_within_the_limit_of_an_old_fetcher() {
     let sole = SoleBroker::new(&[]);
     let many: Vec<String> = (0..500).map(|i| format!("value-{i}")).collect();
     sole.produce(batch(Compression::None, &many.iter().map(String::as_str).collect::<Vec<_>>()), 9).await;
@@ -79,7 +79,7 @@ async fn whole_answers_stay_within_the_limit_of_an_old_fetcher() {
 }
 
 #[tokio::test]
-async fn kafkas_refusals_of_old_fetchers() {
+async fn kafkas_rejections_of_old_fetchers() {
     let mut sole = SoleBroker::new(&[]);
     let old = old_set(LegacyFormat::V1, Compression::None, &["a"]);
     assert_eq!(sole.produce(old.clone(), 3).await.error_code, ErrorCode::InvalidRecord.code(), "Produce 3 is v2's");
@@ -102,9 +102,9 @@ async fn kafkas_refusals_of_old_fetchers() {
     }
 
     sole.set(&[("message.downconversion.enable", "false")]);
-    for (version, refused) in [(0, true), (3, true), (4, false)] {
+    for (version, rejected) in [(0, true), (3, true), (4, false)] {
         let code = sole.fetch(0, 1 << 20, version).await.error_code;
-        assert_eq!(code == ErrorCode::UnsupportedVersion.code(), refused, "Fetch {version} without conversion");
+        assert_eq!(code == ErrorCode::UnsupportedVersion.code(), rejected, "Fetch {version} without conversion");
     }
     sole.set(&[("message.downconversion.enable", "true")]);
     sole.set_cluster(&[("log.message.downconversion.enable", "false")]);
@@ -115,9 +115,9 @@ async fn kafkas_refusals_of_old_fetchers() {
 async fn the_old_list_of_offsets() {
     let sole = SoleBroker::new(&[]);
     let list = async |timestamp, max| {
-        let answer = sole.list_offsets(timestamp, max, 0).await;
-        assert_eq!(answer.error_code, 0);
-        answer.old_style_offsets
+        let response = sole.list_offsets(timestamp, max, 0).await;
+        assert_eq!(response.error_code, 0);
+        response.old_style_offsets
     };
     assert_eq!(list(-1, 10).await, [0], "an empty log is one segment");
     sole.produce(batch(Compression::None, &["a", "b", "c"]), 9).await;

@@ -25,20 +25,20 @@ async fn a_batchs_own_bit_says_whether_it_is_of_a_transaction() {
     let mut sole = SoleBroker::new(&[]);
     sole.support(features::SUPPORTED);
     sole.add_topic("__transaction_state", TopicId(Uuid([3; 16])));
-    let answer = sole.produce(of_transaction(5), 9).await;
-    assert_eq!(answer.error_code, ErrorCode::TransactionalIdAuthorizationFailed.code(), "there is no id");
+    let response = sole.produce(of_transaction(5), 9).await;
+    assert_eq!(response.error_code, ErrorCode::TransactionalIdAuthorizationFailed.code(), "there is no id");
 
     let with_id = async |records: Bytes, version| {
         let data = PartitionProduceData { index: 0, records: Some(records.into()) };
         let topic = TopicProduceData { name: Str::from("orders"), topic_id: AT.topic_id.0, partition_data: vec![data] };
         let transactional_id = Some(Str::from("tx"));
         let request = ProduceRequest { transactional_id, acks: 1, topic_data: vec![topic], ..Default::default() };
-        let answer = sole.broker.ask(&request, version).await.unwrap();
-        ErrorCode::from_code(answer.responses[0].partition_responses[0].error_code)
+        let response = sole.broker.ask(&request, version).await.unwrap();
+        ErrorCode::from_code(response.responses[0].partition_responses[0].error_code)
     };
     for version in [9, 12, 13] {
-        let refused = with_id(of_transaction(5), version).await;
-        assert_eq!(refused, ErrorCode::InvalidProducerIdMapping, "the coordinator does not know it");
+        let rejected = with_id(of_transaction(5), version).await;
+        assert_eq!(rejected, ErrorCode::InvalidProducerIdMapping, "the coordinator does not know it");
     }
     assert_eq!(with_id(batch(Compression::None, &["plain"]), 9).await, ErrorCode::None);
     sole.committed().await;
@@ -47,7 +47,7 @@ async fn a_batchs_own_bit_says_whether_it_is_of_a_transaction() {
 }
 
 #[tokio::test]
-async fn markers_end_transactions_and_each_partition_has_its_answer() {
+async fn markers_end_transactions_and_each_partition_has_its_response() {
     let sole = SoleBroker::new(&[]);
     let replicas = &sole.broker.state.replicas;
     let epoch = replicas.partition_state(AT).unwrap().leader_epoch;
@@ -70,8 +70,8 @@ async fn markers_end_transactions_and_each_partition_has_its_answer() {
         transaction_version: 2,
     };
     let write = async |markers: Vec<WritableTxnMarker>, version| {
-        let answer = sole.broker.ask(&WriteTxnMarkersRequest { markers }, version).await.unwrap();
-        let topics = answer.markers.into_iter().flat_map(|marker| marker.topics);
+        let response = sole.broker.ask(&WriteTxnMarkersRequest { markers }, version).await.unwrap();
+        let topics = response.markers.into_iter().flat_map(|marker| marker.topics);
         let partitions = topics.flat_map(|topic| topic.partitions);
         partitions.map(|partition| ErrorCode::from_code(partition.error_code)).collect::<Vec<_>>()
     };

@@ -81,12 +81,12 @@ async fn request_time_throttles_any_api_and_mutes_versions_without_the_field() {
 }
 
 #[tokio::test]
-async fn a_client_that_still_has_to_log_in_is_charged_to_nobody() {
+async fn a_client_that_still_has_to_authenticate_is_charged_to_nobody() {
     let sole = broker(QuotaKind::RequestTime);
     let frame = Bytes::from_static(b"\0\x12\0\0\0\0\0\x01\0\x03app");
     let anonymous = Caller::of(Principal::anonymous());
-    let before = sole.broker.client.lock().dispatch_before_login(frame.clone(), &anonymous).unwrap();
-    assert!(before.answer.await.unwrap().throttle.is_zero());
+    let before = sole.broker.client.lock().dispatch_before_authentication(frame.clone(), &anonymous).unwrap();
+    assert!(before.response.await.unwrap().throttle.is_zero());
     assert_eq!(sole.broker.dispatch(frame).await.unwrap().throttle, Duration::from_secs(1));
 }
 

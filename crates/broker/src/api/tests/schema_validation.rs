@@ -42,12 +42,12 @@ async fn in_flight(sole: &SoleBroker, batches: &[(i32, Option<&str>)]) -> Vec<Er
         builder.append(now_ms(), None, value.map(str::as_bytes), &[]);
         builder.build(0, LeaderEpoch::NONE)
     };
-    let answers = join_all(batches.iter().map(|batch| sole.produce(build(*batch), 9))).await;
-    answers.iter().map(|answer| ErrorCode::from_code(answer.error_code)).collect()
+    let responses = join_all(batches.iter().map(|batch| sole.produce(build(*batch), 9))).await;
+    responses.iter().map(|response| ErrorCode::from_code(response.error_code)).collect()
 }
 
 #[tokio::test]
-async fn one_bad_record_refuses_its_batch_in_every_format() {
+async fn one_bad_record_rejects_its_batch_in_every_format() {
     let mut sole = validating();
     register(&sole, 1).await;
     let formats = |values: &[&str]| {
@@ -66,12 +66,12 @@ async fn one_bad_record_refuses_its_batch_in_every_format() {
         sole.set(&[setting]);
         for ((version, good), (_, bad)) in formats(&[FIRST]).into_iter().zip(formats(&[FIRST, bad, FIRST])) {
             assert_eq!(sole.produce(good, version).await.error_code, 0, "{setting:?} in version {version}");
-            let answer = sole.produce(bad, version).await;
-            assert_eq!(answer.error_code, ErrorCode::InvalidRecord.code(), "{setting:?} in version {version}");
+            let response = sole.produce(bad, version).await;
+            assert_eq!(response.error_code, ErrorCode::InvalidRecord.code(), "{setting:?} in version {version}");
             if version >= 8 {
-                let [record] = &answer.record_errors[..] else { panic!("{answer:?}") };
-                assert_eq!((record.batch_index, &record.batch_index_error_message), (1, &answer.error_message));
-                assert!(answer.error_message.unwrap().contains(words));
+                let [record] = &response.record_errors[..] else { panic!("{response:?}") };
+                assert_eq!((record.batch_index, &record.batch_index_error_message), (1, &response.error_message));
+                assert!(response.error_message.unwrap().contains(words));
             }
         }
     }
@@ -96,8 +96,8 @@ async fn without_the_registry_a_producer_retries_in_order() {
     sole.set_of(ConfigResource::topic("_schemas"), &[("cleanup.policy", "delete")]);
     let batches = [(0, Some(FIRST)), (1, None), (2, Some(FIRST))];
     assert_eq!(in_flight(&sole, &batches).await, [ErrorCode::NotEnoughReplicas; 3]);
-    let answer = sole.produce(batch(Compression::None, &[FIRST]), 9).await;
-    assert!(answer.error_message.unwrap().contains("cleanup.policy"));
+    let response = sole.produce(batch(Compression::None, &[FIRST]), 9).await;
+    assert!(response.error_message.unwrap().contains("cleanup.policy"));
     sole.set_of(ConfigResource::topic("_schemas"), &[("cleanup.policy", "compact")]);
     assert_eq!(in_flight(&sole, &batches).await, [ErrorCode::None; 3]);
 }

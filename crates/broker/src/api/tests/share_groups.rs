@@ -51,9 +51,9 @@ async fn join(sole: &SoleBroker, member: &'static str, topic: &'static str) -> S
         ..Default::default()
     };
     loop {
-        let answer = sole.broker.ask(&request, 1).await.unwrap();
-        if ErrorCode::from_code(answer.error_code) != ErrorCode::CoordinatorLoadInProgress {
-            return answer;
+        let response = sole.broker.ask(&request, 1).await.unwrap();
+        if ErrorCode::from_code(response.error_code) != ErrorCode::CoordinatorLoadInProgress {
+            return response;
         }
         tokio::task::yield_now().await;
     }
@@ -127,9 +127,9 @@ async fn say(sole: &SoleBroker, member: &'static str, epoch: i32, first_offset: 
         topics: vec![AcknowledgeTopic { topic_id: AT.topic_id.0, partitions }],
         ..Default::default()
     };
-    let answer = sole.broker.ask(&request, 2).await.unwrap();
-    assert_eq!(answer.error_code, 0, "{answer:?}");
-    ErrorCode::from_code(answer.responses[0].partitions[0].error_code)
+    let response = sole.broker.ask(&request, 2).await.unwrap();
+    assert_eq!(response.error_code, 0, "{response:?}");
+    ErrorCode::from_code(response.responses[0].partitions[0].error_code)
 }
 
 #[tokio::test]
@@ -191,8 +191,8 @@ async fn partitions_with_large_records_take_turns_and_little_is_read_in_vain() {
     for epoch in 0..8 {
         let topics = std::mem::take(&mut topics);
         let request = ShareFetchRequest { max_bytes: 100_000, topics, ..fetch_request(GROUP, "m1", epoch, Uuid::ZERO) };
-        let answered = sole.broker.ask(&request, 2).await.unwrap().responses;
-        let with_records = answered.iter().filter(|topic| !topic.partitions[0].acquired_records.is_empty());
+        let responded = sole.broker.ask(&request, 2).await.unwrap().responses;
+        let with_records = responded.iter().filter(|topic| !topic.partitions[0].acquired_records.is_empty());
         served.extend(with_records.map(|topic| topic.topic_id.0[0]));
     }
     assert_eq!(served, [10, 11, 12, 13, 10, 11, 12, 13]);
@@ -245,9 +245,9 @@ async fn a_waiting_member_is_only_woken_for_records_that_it_can_get() {
         waiting.push(ShareFetchRequest { max_wait_ms: 60_000, ..fetch_request(group, "m2", 1, AT.topic_id.0) });
     }
     let (mut same, mut other) = (pin!(sole.broker.ask(&waiting[0], 2)), pin!(sole.broker.ask(&waiting[1], 2)));
-    let wake_ups = [same.as_mut(), other.as_mut()].map(|answer| {
+    let wake_ups = [same.as_mut(), other.as_mut()].map(|response| {
         let wake_ups = Arc::new(WakeUps::default());
-        assert!(answer.poll(&mut Context::from_waker(&Waker::from(Arc::clone(&wake_ups)))).is_pending());
+        assert!(response.poll(&mut Context::from_waker(&Waker::from(Arc::clone(&wake_ups)))).is_pending());
         wake_ups
     });
     let counts = || wake_ups.each_ref().map(|count| count.0.load(Ordering::Relaxed));

@@ -27,9 +27,9 @@ async fn resources_with_settings_are_listed_by_type() {
     let broker = TestBroker::of_cluster();
     let list = async |types: &[i8], version| {
         let request = ListConfigResourcesRequest { resource_types: types.to_vec() };
-        let answer = broker.ask(&request, version).await.unwrap();
-        let listed = answer.config_resources.iter().map(|r| (r.resource_type, r.resource_name.to_string()));
-        (answer.error_code, listed.collect::<Vec<_>>())
+        let response = broker.ask(&request, version).await.unwrap();
+        let listed = response.config_resources.iter().map(|r| (r.resource_type, r.resource_name.to_string()));
+        (response.error_code, listed.collect::<Vec<_>>())
     };
     let named = |code: i8, names: &[&str]| names.iter().map(|name| (code, (*name).to_owned())).collect::<Vec<_>>();
     let topics = named(2, &["__consumer_offsets", "orders"]);
@@ -60,9 +60,10 @@ async fn replicas_that_move_are_listed() {
             partition_indexes: indexes.to_vec(),
         };
         let topics = partitions.map(|indexes| vec![topic(indexes)]);
-        let answer = broker.ask(&ListPartitionReassignmentsRequest { topics, ..Default::default() }, 0).await.unwrap();
-        assert_eq!(answer.error_code, 0);
-        let partitions = answer.topics.into_iter().flat_map(|topic| topic.partitions);
+        let response =
+            broker.ask(&ListPartitionReassignmentsRequest { topics, ..Default::default() }, 0).await.unwrap();
+        assert_eq!(response.error_code, 0);
+        let partitions = response.topics.into_iter().flat_map(|topic| topic.partitions);
         partitions.map(|p| (p.partition_index, p.replicas, p.adding_replicas)).collect::<Vec<_>>()
     };
     let (first, second) = ((0, vec![1, 2, 3], vec![3]), (1, vec![1, 2, 3], vec![4]));
@@ -102,15 +103,15 @@ async fn a_replica_tells_of_its_producers() {
 async fn without_an_authorizer_there_are_no_acls_and_without_credentials_no_users() {
     let broker = TestBroker::of_cluster();
     for version in 0..=3 {
-        let answer = broker.ask(&DescribeAclsRequest::default(), version).await.unwrap();
-        assert_eq!(answer.error_code, ErrorCode::SecurityDisabled.code());
+        let response = broker.ask(&DescribeAclsRequest::default(), version).await.unwrap();
+        assert_eq!(response.error_code, ErrorCode::SecurityDisabled.code());
     }
     let describe = async |names: Option<&[&str]>| {
         let user = |name: &&str| UserName { name: Str::copy_from(name) };
         let users = names.map(|names| names.iter().map(user).collect());
-        let answer = broker.ask(&DescribeUserScramCredentialsRequest { users }, 0).await.unwrap();
-        assert_eq!(answer.error_code, 0);
-        answer.results.iter().map(|user| (user.user.to_string(), user.error_code)).collect::<Vec<_>>()
+        let response = broker.ask(&DescribeUserScramCredentialsRequest { users }, 0).await.unwrap();
+        assert_eq!(response.error_code, 0);
+        response.results.iter().map(|user| (user.user.to_string(), user.error_code)).collect::<Vec<_>>()
     };
     assert_eq!(describe(None).await, []);
     assert_eq!(describe(Some(&[])).await, []);
@@ -142,9 +143,9 @@ async fn a_filter_of_quotas_is_checked() {
     ] {
         for version in 0..=1 {
             let request = DescribeClientQuotasRequest { components: components.clone(), strict: false };
-            let answer = broker.ask(&request, version).await.unwrap();
-            assert_eq!(answer.error_code, code, "{components:?}: {:?}", answer.error_message);
-            assert_eq!(answer.entries, (code == 0).then(Vec::new));
+            let response = broker.ask(&request, version).await.unwrap();
+            assert_eq!(response.error_code, code, "{components:?}: {:?}", response.error_message);
+            assert_eq!(response.entries, (code == 0).then(Vec::new));
         }
     }
 }
@@ -155,8 +156,8 @@ async fn only_the_metadata_has_a_quorum() {
     for (topic_name, partition_index) in [("orders", 0), ("__cluster_metadata", 1)] {
         let partitions = vec![DescribeQuorumPartition { partition_index }];
         let topics = vec![DescribeQuorumTopic { topic_name: Str::from(topic_name), partitions }];
-        let answer = broker.ask(&DescribeQuorumRequest { topics }, 2).await.unwrap();
-        let partition = &answer.topics[0].partitions[0];
+        let response = broker.ask(&DescribeQuorumRequest { topics }, 2).await.unwrap();
+        let partition = &response.topics[0].partitions[0];
         let expected = (partition_index, ErrorCode::UnknownTopicOrPartition.code());
         assert_eq!((partition.partition_index, partition.error_code), expected);
     }

@@ -107,17 +107,17 @@ async fn internal_segment_bytes() {
 #[tokio::test]
 async fn message_timestamp_type() {
     let mut sole = SoleBroker::new(&[("retention.ms", "-1")]);
-    let answer = sole.produce(stamped(&[5, 6]), 9).await;
-    assert_eq!((answer.error_code, answer.log_append_time_ms), (0, -1));
+    let response = sole.produce(stamped(&[5, 6]), 9).await;
+    assert_eq!((response.error_code, response.log_append_time_ms), (0, -1));
     sole.set(&[("message.timestamp.type", "LogAppendTime")]);
     let before = now_ms();
-    let answer = sole.produce(stamped(&[5, 6]), 9).await;
-    assert!((before..=now_ms()).contains(&answer.log_append_time_ms));
+    let response = sole.produce(stamped(&[5, 6]), 9).await;
+    assert!((before..=now_ms()).contains(&response.log_append_time_ms));
     sole.set(&[("message.timestamp.type", "CreateTime")]);
     sole.set_cluster(&[("log.message.timestamp.type", "LogAppendTime")]);
     sole.produce(stamped(&[7]), 9).await;
     let timestamps: Vec<i64> = sole.records().await.iter().map(|record| record.timestamp).collect();
-    let appended = answer.log_append_time_ms;
+    let appended = response.log_append_time_ms;
     assert_eq!(timestamps, [5, 6, appended, appended, 7]);
 }
 
@@ -127,10 +127,10 @@ async fn message_timestamp_bounds() {
     let (hour, now) = (3_600_000, now_ms());
     let code = async |sole: &SoleBroker, timestamp: i64| sole.produce(stamped(&[now, timestamp]), 9).await;
     assert_eq!(code(&sole, 5).await.error_code, 0, "as old as it likes");
-    let refused = code(&sole, now + 3 * hour).await;
-    assert_eq!(refused.error_code, ErrorCode::InvalidTimestamp.code());
-    assert_eq!(refused.record_errors.iter().map(|error| error.batch_index).collect::<Vec<_>>(), [1]);
-    assert!(refused.record_errors[0].batch_index_error_message.as_ref().unwrap().contains("out of range"));
+    let rejected = code(&sole, now + 3 * hour).await;
+    assert_eq!(rejected.error_code, ErrorCode::InvalidTimestamp.code());
+    assert_eq!(rejected.record_errors.iter().map(|error| error.batch_index).collect::<Vec<_>>(), [1]);
+    assert!(rejected.record_errors[0].batch_index_error_message.as_ref().unwrap().contains("out of range"));
     sole.set(&[("message.timestamp.after.max.ms", "36000000"), ("message.timestamp.before.max.ms", "3600000")]);
     assert_eq!(code(&sole, now + 3 * hour).await.error_code, 0);
     assert_eq!(code(&sole, now - 3 * hour).await.error_code, ErrorCode::InvalidTimestamp.code());
@@ -153,12 +153,12 @@ async fn max_message_bytes() {
     let large = "0123456789".repeat(200);
     assert_eq!(sole.produce(batch(Compression::None, &[&large]), 9).await.error_code, 0);
     sole.set(&[("max.message.bytes", "1000")]);
-    let refused = sole.produce(batch(Compression::None, &[&large]), 9).await;
-    assert_eq!(refused.error_code, ErrorCode::MessageTooLarge.code());
+    let rejected = sole.produce(batch(Compression::None, &[&large]), 9).await;
+    assert_eq!(rejected.error_code, ErrorCode::MessageTooLarge.code());
     assert_eq!(sole.produce(batch(Compression::Gzip, &[&large]), 9).await.error_code, 0, "packed it is small enough");
     sole.set(&[("compression.type", "uncompressed")]);
-    let refused = sole.produce(batch(Compression::Gzip, &[&large]), 9).await;
-    assert_eq!(refused.error_code, ErrorCode::MessageTooLarge.code(), "not once it is unpacked");
+    let rejected = sole.produce(batch(Compression::Gzip, &[&large]), 9).await;
+    assert_eq!(rejected.error_code, ErrorCode::MessageTooLarge.code(), "not once it is unpacked");
     sole.set(&[("max.message.bytes", "10000")]);
     assert_eq!(sole.produce(batch(Compression::Gzip, &[&large]), 9).await.error_code, 0);
 }
@@ -173,9 +173,9 @@ async fn cleanup_policy_compact_asks_for_keys() {
     };
     assert_eq!(sole.produce(keyless(), 9).await.error_code, 0);
     sole.set(&[("cleanup.policy", "compact")]);
-    let refused = sole.produce(keyless(), 9).await;
-    assert_eq!(refused.error_code, ErrorCode::InvalidRecord.code());
-    assert_eq!(refused.record_errors.iter().map(|error| error.batch_index).collect::<Vec<_>>(), [1]);
+    let rejected = sole.produce(keyless(), 9).await;
+    assert_eq!(rejected.error_code, ErrorCode::InvalidRecord.code());
+    assert_eq!(rejected.record_errors.iter().map(|error| error.batch_index).collect::<Vec<_>>(), [1]);
     let older = sole.produce(keyless(), 7).await;
     assert_eq!((older.error_code, older.record_errors.len()), (ErrorCode::InvalidRecord.code(), 0));
     sole.set(&[("cleanup.policy", "compact,delete")]);

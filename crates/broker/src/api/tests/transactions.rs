@@ -73,15 +73,15 @@ async fn what_no_coordinator_need_be_asked() {
         topics: partitions(&[("orders", 0), ("orders", 9), ("nothing", 0)]),
         ..Default::default()
     };
-    let answer = sole.broker.ask(&request, 3).await.unwrap();
-    let results = answer.results_by_topic.iter().flat_map(|topic| &topic.results_by_partition);
+    let response = sole.broker.ask(&request, 3).await.unwrap();
+    let results = response.results_by_topic.iter().flat_map(|topic| &topic.results_by_partition);
     let codes: Vec<ErrorCode> = results.map(|result| ErrorCode::from_code(result.partition_error_code)).collect();
     let unknown = ErrorCode::UnknownTopicOrPartition;
     assert_eq!(codes, [ErrorCode::OperationNotAttempted, unknown, unknown]);
 }
 
 #[tokio::test]
-async fn requests_about_an_unknown_producer_are_refused_in_every_form() {
+async fn requests_about_an_unknown_producer_are_rejected_in_every_form() {
     let sole = coordinator();
     let unknown = ErrorCode::InvalidProducerIdMapping.code();
     let end = EndTxnRequest { transactional_id: ID.into(), producer_id: 7, producer_epoch: 0, committed: true };
@@ -116,7 +116,7 @@ async fn lists_say_which_filters_they_do_not_know() {
     let bad = ListTransactionsRequest { transactional_id_pattern: Some("(".into()), ..Default::default() };
     assert_eq!(list(&sole, bad).await.error_code, ErrorCode::InvalidRegularExpression.code());
     let states = vec!["Ongoing".into(), "Asleep".into()];
-    let answer = list(&sole, ListTransactionsRequest { state_filters: states, ..Default::default() }).await;
-    assert_eq!((answer.error_code, answer.unknown_state_filters), (0, vec!["Asleep".into()]));
-    assert_eq!(answer.transaction_states, []);
+    let response = list(&sole, ListTransactionsRequest { state_filters: states, ..Default::default() }).await;
+    assert_eq!((response.error_code, response.unknown_state_filters), (0, vec!["Asleep".into()]));
+    assert_eq!(response.transaction_states, []);
 }

@@ -144,14 +144,14 @@ async fn features_that_start_at_0_are_for_clients_that_know_of_it() {
 }
 
 #[tokio::test]
-async fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
+async fn an_unknown_version_of_api_versions_gets_a_response_in_version_0() {
     let broker = TestBroker::of_cluster();
     // Header version 2 with a body nobody knows.
     let frame =
         [&18i16.to_be_bytes()[..], &99i16.to_be_bytes(), &5i32.to_be_bytes(), &[0xff, 0xff, 0, 1, 2, 3]].concat();
-    let answer = broker.send(frame).await.unwrap();
-    assert_eq!(answer[4..8], 5i32.to_be_bytes());
-    let body = ApiVersionsResponse::decode(&mut Reader::new(answer[8..].to_vec().into()), 0).unwrap();
+    let response = broker.send(frame).await.unwrap();
+    assert_eq!(response[4..8], 5i32.to_be_bytes());
+    let body = ApiVersionsResponse::decode(&mut Reader::new(response[8..].to_vec().into()), 0).unwrap();
     assert_eq!(body.error_code, ErrorCode::UnsupportedVersion.code());
     let own: Vec<(i16, i16, i16)> = body.api_keys.iter().map(|a| (a.api_key, a.min_version, a.max_version)).collect();
     assert_eq!(own, [(18, 0, 5)]);

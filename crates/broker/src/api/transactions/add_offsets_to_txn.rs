@@ -6,7 +6,7 @@ use raftsman_protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, Ad
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::errors::known_error;
-use crate::api::authorize::{Operation, Resource, refusable};
+use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::internal_topics;
 use crate::api::{CloseReason, Context};
 use crate::coordinator::OFFSETS_TOPIC;
@@ -16,7 +16,7 @@ const FENCED_FROM: i16 = 2;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
 
-refusable!(AddOffsetsToTxnRequest, TransactionalId(transactional_id), AddOffsetsToTxnResponse {});
+rejectable!(AddOffsetsToTxnRequest, TransactionalId(transactional_id), AddOffsetsToTxnResponse {});
 
 /// Adds the partition of `__consumer_offsets` that keeps the group. Clients ask this before they
 /// look for the group's coordinator, so the topic may still have to be created.

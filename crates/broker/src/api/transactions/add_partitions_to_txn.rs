@@ -58,8 +58,8 @@ async fn add(
 ) -> Result<AddPartitionsToTxnResult, CloseReason> {
     let transactional_id = transaction.transactional_id.clone();
     let partitions: Vec<Partition> = transaction.topics.iter().flat_map(partitions_of).collect();
-    let outcomes = match refusals(ctx, &transaction, &partitions, version) {
-        Some(refused) => refused,
+    let outcomes = match rejections(ctx, &transaction, &partitions, version) {
+        Some(rejected) => rejected,
         None => {
             let asked = Request::AddPartitions(AddPartitions {
                 transactional_id: transaction.transactional_id,
@@ -100,7 +100,7 @@ fn partitions_of(topic: &AddPartitionsToTxnTopic) -> impl Iterator<Item = Partit
 }
 
 /// The outcome if the coordinator need not be asked, because the client may not add a partition or there is none.
-fn refusals(
+fn rejections(
     ctx: &Context,
     transaction: &AddPartitionsToTxnTransaction,
     partitions: &[Partition],
@@ -109,8 +109,8 @@ fn refusals(
     let is_client = version < OF_BROKERS_FROM;
     let id = Resource::TransactionalId(&transaction.transactional_id);
     if is_client && !ctx.is_authorized(Operation::Write, id) {
-        let refused = ErrorCode::TransactionalIdAuthorizationFailed;
-        return Some(partitions.iter().map(|partition| (partition.clone(), refused)).collect());
+        let rejected = ErrorCode::TransactionalIdAuthorizationFailed;
+        return Some(partitions.iter().map(|partition| (partition.clone(), rejected)).collect());
     }
     let image = ctx.state.metadata.load();
     // As in Kafka. The offsets of groups come with AddOffsetsToTxn.
@@ -126,8 +126,8 @@ fn refusals(
         }
     };
     let mut checked: Vec<_> = partitions.iter().map(|partition| (partition.clone(), check(partition))).collect();
-    let is_refused = checked.iter().any(|(_, error)| *error != ErrorCode::None);
-    is_refused.then(|| {
+    let is_rejected = checked.iter().any(|(_, error)| *error != ErrorCode::None);
+    is_rejected.then(|| {
         let others = checked.iter_mut().filter(|(_, error)| *error == ErrorCode::None);
         others.for_each(|(_, error)| *error = ErrorCode::OperationNotAttempted);
         checked

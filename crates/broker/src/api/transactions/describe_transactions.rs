@@ -28,7 +28,7 @@ async fn describe(ctx: &Context, transactional_id: Str, version: i16) -> Result<
     let reply = if is_allowed {
         ctx.state.transactions.ask(&ctx.request_context(version), &request).await
     } else {
-        request.refusal(ErrorCode::TransactionalIdAuthorizationFailed)
+        request.rejection(ErrorCode::TransactionalIdAuthorizationFailed)
     };
     match reply {
         Reply::Describe(mut described) => {

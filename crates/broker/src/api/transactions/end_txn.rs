@@ -4,7 +4,7 @@ use raftsman_coordinator::transactions::{Reply, Request};
 use raftsman_protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 
 use super::errors::known_error;
-use crate::api::authorize::refusable;
+use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
 /// From this version on clients know PRODUCER_FENCED.
@@ -12,7 +12,7 @@ const FENCED_FROM: i16 = 2;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
 
-refusable!(EndTxnRequest, TransactionalId(transactional_id), EndTxnResponse {});
+rejectable!(EndTxnRequest, TransactionalId(transactional_id), EndTxnResponse {});
 
 /// Answers once the decision is committed. The markers are written after that.
 pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Result<EndTxnResponse, CloseReason> {

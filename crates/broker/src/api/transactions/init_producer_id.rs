@@ -28,14 +28,14 @@ pub async fn handle(
     if !ctx.permits(Operation::IdempotentWrite, Resource::Cluster)
         && !ctx.is_authorized_for_any(Operation::Write, ResourceType::Topic)
     {
-        return Ok(refused(ErrorCode::ClusterAuthorizationFailed));
+        return Ok(rejected(ErrorCode::ClusterAuthorizationFailed));
     }
     match ctx.state.producer_ids.next().await {
         Ok(id) => Ok(InitProducerIdResponse { producer_id: id.0, producer_epoch: 0, ..Default::default() }),
         Err(error) => {
             tracing::info!(client = %ctx.peer.address, "cannot allocate a producer id: {error}");
             // Retriable, and what Kafka says while it waits for a block of ids.
-            Ok(refused(ErrorCode::CoordinatorLoadInProgress))
+            Ok(rejected(ErrorCode::CoordinatorLoadInProgress))
         }
     }
 }
@@ -47,15 +47,15 @@ async fn transactional(
 ) -> Result<InitProducerIdResponse, CloseReason> {
     let transactional_id = request.transactional_id.as_deref().unwrap_or_default();
     if !ctx.is_authorized(Operation::Write, Resource::TransactionalId(transactional_id)) {
-        return Ok(refused(ErrorCode::TransactionalIdAuthorizationFailed));
+        return Ok(rejected(ErrorCode::TransactionalIdAuthorizationFailed));
     }
     let has_id = request.producer_id != ProducerId::NONE.0;
     let has_epoch = request.producer_epoch != ProducerEpoch::NONE.0;
     if transactional_id.is_empty() || has_id != has_epoch {
-        return Ok(refused(ErrorCode::InvalidRequest));
+        return Ok(rejected(ErrorCode::InvalidRequest));
     }
     if !ctx.state.transactions.is_served() {
-        return Ok(refused(ErrorCode::CoordinatorNotAvailable));
+        return Ok(rejected(ErrorCode::CoordinatorNotAvailable));
     }
     match ctx.state.transactions.ask(&ctx.request_context(version), &Request::InitProducerId(request)).await {
         Reply::InitProducerId(mut response) => {
@@ -66,6 +66,6 @@ async fn transactional(
     }
 }
 
-fn refused(code: ErrorCode) -> InitProducerIdResponse {
+fn rejected(code: ErrorCode) -> InitProducerIdResponse {
     InitProducerIdResponse { error_code: code.code(), producer_epoch: -1, ..Default::default() }
 }

@@ -30,7 +30,7 @@ pub async fn handle(
 ) -> Result<ListTransactionsResponse, CloseReason> {
     let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
     let Ok(pattern) = pattern.map(ClientPattern::of_ids).transpose() else {
-        return Ok(refused(ErrorCode::InvalidRegularExpression));
+        return Ok(rejected(ErrorCode::InvalidRegularExpression));
     };
     let (known, unknown): (Vec<_>, Vec<_>) =
         request.state_filters.into_iter().partition(|state| STATES.contains(&&**state));
@@ -44,7 +44,7 @@ pub async fn handle(
     };
     let mut listed = match ctx.state.transactions.list(&ctx.request_context(version), &filter).await {
         Ok(listed) => listed,
-        Err(error) => return Ok(refused(error)),
+        Err(error) => return Ok(rejected(error)),
     };
     listed.retain(|transaction| {
         let id = &transaction.transactional_id;
@@ -63,6 +63,6 @@ pub async fn handle(
     })
 }
 
-fn refused(error: ErrorCode) -> ListTransactionsResponse {
+fn rejected(error: ErrorCode) -> ListTransactionsResponse {
     ListTransactionsResponse { error_code: error.code(), ..Default::default() }
 }

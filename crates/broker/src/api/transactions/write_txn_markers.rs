@@ -60,8 +60,8 @@ fn decoded(marker: WritableTxnMarker) -> Marker {
 }
 
 fn unauthorized(marker: &Marker) -> Vec<(Partition, ErrorCode)> {
-    let refuse = |partition: &Partition| (partition.clone(), ErrorCode::ClusterAuthorizationFailed);
-    marker.partitions.iter().map(refuse).collect()
+    let reject = |partition: &Partition| (partition.clone(), ErrorCode::ClusterAuthorizationFailed);
+    marker.partitions.iter().map(reject).collect()
 }
 
 fn by_topic(outcomes: Vec<(Partition, ErrorCode)>) -> Vec<WritableTxnMarkerTopicResult> {

@@ -64,7 +64,7 @@ enum Repeat {
 /// The result of a forwarded request.
 #[derive(Debug)]
 pub(crate) enum ForwardOutcome {
-    Answered(ForwardReply),
+    HandlerResponse(ForwardReply),
     /// A controller of an earlier version answered.
     Released(AdministerReply),
     /// The active controller has an earlier version without this request.
@@ -286,7 +286,7 @@ impl ControllerClient {
             let (request, released) = (request.clone(), released.clone());
             async move {
                 match rpc.forward(request).await {
-                    Ok(reply) => Ok(reply.map(ForwardOutcome::Answered)),
+                    Ok(reply) => Ok(reply.map(ForwardOutcome::HandlerResponse)),
                     // A controller that does not know the method has done nothing.
                     Err(status) if status.code() == Code::Unimplemented => {
                         let reply = rpc.administer(released).await?;
@@ -333,7 +333,7 @@ where
 {
     let mut search = controllers.search();
     let mut last = None;
-    let mut sent_without_answer = false;
+    let mut sent_without_response = false;
     let purpose = if repeat == Repeat::Forwarded { Purpose::Forwarding } else { Purpose::Requests };
     while let Some(address) = controllers.next_address(&mut search, deadline).await {
         let error = match controllers.connect(purpose, &address).await {
@@ -347,7 +347,7 @@ where
                     biased;
                     outcome = tokio::time::timeout_at(until, attempt(rpc)) => match outcome {
                         Ok(Ok(reply)) => {
-                            controllers.answered(&address);
+                            controllers.responded(&address);
                             return Ok(reply.into_inner());
                         }
                         Ok(Err(status)) => classify(&address, &status),
@@ -364,14 +364,14 @@ where
             AttemptError::Unknown(why) if repeat != Repeat::Harmless => {
                 return Err(ControllerError::Unknown(why.clone()));
             }
-            AttemptError::Unknown(_) => sent_without_answer = true,
+            AttemptError::Unknown(_) => sent_without_response = true,
             AttemptError::Denied(why) => return Err(ControllerError::Definite(why.clone())),
             AttemptError::NotActive(_) | AttemptError::Unsent(_) => {}
         }
         last = Some(error);
     }
     match controllers.exhausted(last) {
-        ControllerError::Definite(why) if sent_without_answer => Err(ControllerError::Unknown(why)),
+        ControllerError::Definite(why) if sent_without_response => Err(ControllerError::Unknown(why)),
         error => Err(error),
     }
 }
@@ -389,7 +389,7 @@ fn not_active(quorum: &DescribeQuorumReply) -> Status {
 pub(super) fn check(error_code: i32) -> Result<(), ControllerError> {
     match i16::try_from(error_code).map(ErrorCode::from_code) {
         Ok(ErrorCode::None) => Ok(()),
-        Ok(code) => Err(ControllerError::Refused(code)),
-        Err(_) => Err(ControllerError::Refused(ErrorCode::UnknownServerError)),
+        Ok(code) => Err(ControllerError::Rejected(code)),
+        Err(_) => Err(ControllerError::Rejected(ErrorCode::UnknownServerError)),
     }
 }

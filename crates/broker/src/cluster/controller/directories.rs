@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 use super::ControllerClient;
 
 /// The most replicas in a request. The resulting changes have to fit into one metadata entry.
-const BATCH_MAX: usize = 1000;
+const MAX_BATCH: usize = 1000;
 /// The pause after a failed request.
 const RETRY: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -36,7 +36,7 @@ impl UnreportedDirectories {
     }
 
     fn batch(&self) -> BTreeMap<TopicIdPartition, DirectoryId> {
-        self.waiting.lock().iter().take(BATCH_MAX).map(|(at, directory)| (*at, *directory)).collect()
+        self.waiting.lock().iter().take(MAX_BATCH).map(|(at, directory)| (*at, *directory)).collect()
     }
 
     /// Removes replicas that have been reported. Those that have moved since, or whose directory

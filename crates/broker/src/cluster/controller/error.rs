@@ -12,7 +12,7 @@ pub enum ControllerError {
     Unknown(String),
     /// The controller answered with an error for the whole request.
     #[error("the controller rejected the request: {0}")]
-    Refused(ErrorCode),
+    Rejected(ErrorCode),
 }
 
 impl ControllerError {
@@ -20,7 +20,7 @@ impl ControllerError {
     pub fn error_code(&self) -> ErrorCode {
         match self {
             ControllerError::Definite(_) | ControllerError::Unknown(_) => ErrorCode::RequestTimedOut,
-            ControllerError::Refused(code) => *code,
+            ControllerError::Rejected(code) => *code,
         }
     }
 }

@@ -56,7 +56,7 @@ impl ControllerLink for ControllerClient {
 fn failure(error: ControllerError) -> IsrChangeFailure {
     match error {
         ControllerError::Definite(why) => IsrChangeFailure::NotTaken(why),
-        ControllerError::Refused(code) => IsrChangeFailure::NotTaken(code.to_string()),
+        ControllerError::Rejected(code) => IsrChangeFailure::NotTaken(code.to_string()),
         ControllerError::Unknown(why) => IsrChangeFailure::Unknown(why),
     }
 }

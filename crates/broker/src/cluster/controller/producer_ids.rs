@@ -34,7 +34,7 @@ impl ProducerIds {
             return Ok(id);
         }
         let mut block = self.controller.allocate_producer_ids().await?;
-        let id = block.next().ok_or(ControllerError::Refused(ErrorCode::UnknownServerError))?;
+        let id = block.next().ok_or(ControllerError::Rejected(ErrorCode::UnknownServerError))?;
         *self.block.lock() = block;
         Ok(ProducerId(id))
     }

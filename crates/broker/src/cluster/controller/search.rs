@@ -16,7 +16,7 @@ use super::ControllerError;
 const REDIAL_BACKOFF: Duration = Duration::from_millis(30);
 /// With less time than this left, a controller is not asked, because an interrupted request has an
 /// unknown outcome.
-const SHORTEST_ATTEMPT: Duration = Duration::from_millis(100);
+const MIN_ATTEMPT: Duration = Duration::from_millis(100);
 /// A controller that failed within this time is asked last.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
 /// How long a controller that is stopped or cut off goes unnoticed.
@@ -101,7 +101,7 @@ impl Controllers {
     /// The next address to try. Pauses after each full round. `None` if the deadline is near or no
     /// controller is configured.
     pub(crate) async fn next_address(&self, search: &mut Search, deadline: Instant) -> Option<String> {
-        if Instant::now() + SHORTEST_ATTEMPT > deadline {
+        if Instant::now() + MIN_ATTEMPT > deadline {
             return None;
         }
         if let Some(hint) = search.hint.take() {
@@ -149,7 +149,7 @@ impl Controllers {
     }
 
     /// Records that this controller answered as the active one.
-    pub(crate) fn answered(&self, address: &str) {
+    pub(crate) fn responded(&self, address: &str) {
         self.failures.lock().remove(address);
         self.active.send_if_modified(|active| {
             let is_new = active.as_deref() != Some(address);

@@ -13,7 +13,7 @@ use tokio_stream::wrappers::{ReceiverStream, TcpListenerStream};
 use tonic::{Request, Response, Status, Streaming};
 
 type Reply<T> = Result<Response<T>, Status>;
-type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
+type Responses<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 /// What the fake controller does, and what it was asked.
 pub(super) struct Script {
@@ -146,8 +146,8 @@ impl Shared {
 
 #[tonic::async_trait]
 impl Controller for Shared {
-    type BrokerSessionStream = Answers<BrokerHeartbeatReply>;
-    type WatchMetadataStream = Answers<MetadataUpdate>;
+    type BrokerSessionStream = Responses<BrokerHeartbeatReply>;
+    type WatchMetadataStream = Responses<MetadataUpdate>;
 
     async fn register_broker(&self, request: Request<RegisterBrokerRequest>) -> Reply<RegisterBrokerReply> {
         self.check_active()?;
@@ -160,7 +160,7 @@ impl Controller for Shared {
     async fn broker_session(&self, request: Request<Streaming<BrokerHeartbeat>>) -> Reply<Self::BrokerSessionStream> {
         self.check_active()?;
         let (shared, mut heartbeats) = (self.clone(), request.into_inner());
-        let (replies, answers) = mpsc::channel(16);
+        let (replies, responses) = mpsc::channel(16);
         tokio::spawn(async move {
             while let Ok(Some(heartbeat)) = heartbeats.message().await {
                 let reply = shared.asked(|script| {
@@ -174,7 +174,7 @@ impl Controller for Shared {
                 }
             }
         });
-        Ok(Response::new(Box::pin(ReceiverStream::new(answers))))
+        Ok(Response::new(Box::pin(ReceiverStream::new(responses))))
     }
 
     async fn watch_metadata(&self, request: Request<WatchMetadataRequest>) -> Reply<Self::WatchMetadataStream> {
@@ -191,11 +191,11 @@ impl Controller for Shared {
             return Err(Status::unimplemented(""));
         }
         self.check_active()?;
-        let answer = self.asked(|script| {
+        let response = self.asked(|script| {
             script.forwards += 1;
             script.forwarded.clone()
         });
-        match answer {
+        match response {
             Some(reply) => Ok(Response::new(reply)),
             None => std::future::pending().await,
         }

@@ -20,18 +20,18 @@ pub(super) fn client(endpoints: Vec<(String, u16)>) -> ControllerClient {
 /// Forwards a request and tells the version of the answer.
 async fn forward(client: &ControllerClient, timeout: Duration) -> Result<u64, ControllerError> {
     match client.forward(ForwardRequest::default(), None, timeout).await? {
-        ForwardOutcome::Answered(reply) => Ok(reply.version),
+        ForwardOutcome::HandlerResponse(reply) => Ok(reply.version),
         other => panic!("not the answer of a controller of this version: {other:?}"),
     }
 }
 
-fn answering() -> Script {
+fn responding() -> Script {
     Script { forwarded: Some(ForwardReply { version: 9, ..Default::default() }), ..Script::default() }
 }
 
 #[tokio::test]
 async fn the_hint_of_a_passive_controller_is_followed() {
-    let active = FakeController::start(answering());
+    let active = FakeController::start(responding());
     let hint = Some(active.address.to_string());
     let passive = FakeController::start(Script { active: false, hint, ..Script::default() });
     let client = client(vec![passive.endpoint()]);
@@ -43,8 +43,8 @@ async fn the_hint_of_a_passive_controller_is_followed() {
 
 #[tokio::test]
 async fn the_search_goes_on_until_somebody_is_active() {
-    let first = FakeController::start(Script { active: false, ..answering() });
-    let second = FakeController::start(Script { active: false, ..answering() });
+    let first = FakeController::start(Script { active: false, ..responding() });
+    let second = FakeController::start(Script { active: false, ..responding() });
     // Each calls the other active. The client must neither spin nor give up before one of them is.
     first.script(|script| script.hint = Some(second.address.to_string()));
     second.script(|script| script.hint = Some(first.address.to_string()));
@@ -57,11 +57,11 @@ async fn the_search_goes_on_until_somebody_is_active() {
 
 #[tokio::test]
 async fn what_reached_nobody_is_a_definite_no() {
-    let refused = {
+    let rejected = {
         let gone = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
         (gone.ip().to_string(), gone.port())
     };
-    for endpoints in [vec![], vec![refused]] {
+    for endpoints in [vec![], vec![rejected]] {
         let client = client(endpoints);
         let outcome = forward(&client, Duration::from_secs(1)).await;
         assert!(matches!(outcome, Err(ControllerError::Definite(_))), "{outcome:?}");
@@ -72,7 +72,7 @@ async fn what_reached_nobody_is_a_definite_no() {
 }
 
 #[tokio::test]
-async fn what_was_sent_and_not_answered_is_unknown_and_sent_once() {
+async fn a_request_without_a_response_has_an_unknown_outcome_and_is_sent_once() {
     let silent = FakeController::start(Script::default());
     let client = client(vec![silent.endpoint()]);
     let outcome = forward(&client, Duration::from_secs(1)).await;
@@ -82,7 +82,7 @@ async fn what_was_sent_and_not_answered_is_unknown_and_sent_once() {
 
 #[tokio::test]
 async fn a_forwarded_request_waits_for_a_stalled_controller() {
-    let controller = FakeController::start(answering());
+    let controller = FakeController::start(responding());
     let client = client(vec![controller.endpoint()]);
     assert_eq!(forward(&client, LONG).await, Ok(9));
     controller.stall(Duration::from_secs(2)).await;
@@ -91,11 +91,11 @@ async fn a_forwarded_request_waits_for_a_stalled_controller() {
 
 #[tokio::test]
 async fn a_forwarded_request_stops_waiting_when_another_controller_is_active() {
-    let (silent, successor) = (FakeController::start(Script::default()), FakeController::start(answering()));
+    let (silent, successor) = (FakeController::start(Script::default()), FakeController::start(responding()));
     let client = client(vec![silent.endpoint(), successor.endpoint()]);
     let (outcome, ()) = tokio::join!(forward(&client, LONG), async {
         silent.until(|script| script.forwards == 1).await;
-        client.controllers().answered(&successor.address.to_string());
+        client.controllers().responded(&successor.address.to_string());
     });
     assert!(matches!(&outcome, Err(ControllerError::Unknown(why)) if why.contains("become active")), "{outcome:?}");
     assert_eq!(successor.script(|script| script.forwards), 0);
@@ -114,12 +114,12 @@ async fn controllers_of_earlier_versions_are_given_what_they_know() {
     assert!(matches!(&outcome, ForwardOutcome::Released(reply) if reply.version == 8), "{outcome:?}");
     let outcome = client.forward(ForwardRequest::default(), None, LONG).await.unwrap();
     assert!(matches!(outcome, ForwardOutcome::NotServed), "{outcome:?}");
-    active.script(|script| *script = answering());
+    active.script(|script| *script = responding());
     assert_eq!(forward(&client, LONG).await, Ok(9), "it was upgraded");
 }
 
 #[tokio::test]
-async fn a_refusal_of_the_request_itself_is_final() {
+async fn a_rejection_of_the_request_itself_is_final() {
     use raftsman_replica::{ControllerLink, IsrChangeFailure};
     let controller = FakeController::start(Script::default());
     let client = client(vec![controller.endpoint()]);

@@ -10,11 +10,11 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::fake_controller::{FakeController, Script};
-use crate::cluster::session::DuplicateRefusals;
+use crate::cluster::session::DuplicateRejections;
 use crate::cluster::{
     BrokerStatus, ControllerClient, MetadataCache, Registration, Session, SessionObserver, StatusSnapshot,
 };
-use raftsman_replica::{HeartbeatAnswer, MissingReplicas};
+use raftsman_replica::{HeartbeatOutcome, MissingReplicas};
 
 /// A broker's session without a broker.
 struct Running {
@@ -33,7 +33,7 @@ struct Epochs {
     deposed: AtomicBool,
     missing: Mutex<MissingReplicas>,
     /// How many heartbeats were answered.
-    answers: watch::Sender<usize>,
+    responses: watch::Sender<usize>,
 }
 
 impl SessionObserver for Epochs {
@@ -42,9 +42,9 @@ impl SessionObserver for Epochs {
         *self.missing.lock() = MissingReplicas::default();
     }
 
-    fn controller_heard(&self, sent: std::time::Instant, _answer: &HeartbeatAnswer) {
+    fn controller_heard(&self, sent: std::time::Instant, _response: &HeartbeatOutcome) {
         assert!(sent <= std::time::Instant::now());
-        self.answers.send_modify(|answers| *answers += 1);
+        self.responses.send_modify(|responses| *responses += 1);
     }
 
     fn deposed(&self) {
@@ -115,7 +115,7 @@ fn run(controller: &FakeController) -> Running {
             boot_id: "boot".to_owned(),
             clean_shutdown_epoch: BrokerEpoch::NONE,
             min_insync_replicas: 2,
-            damaged: Vec::new(),
+            corrupt: Vec::new(),
             durability: Durability::Flushed,
             is_cordoned: false,
             features: raftsman_metadata::features::SUPPORTED.into(),
@@ -140,7 +140,7 @@ async fn a_broker_registers_and_tells_how_far_its_metadata_is() {
         (running.broker_status.epoch(), running.broker_status.cluster_id().as_deref()),
         (BrokerEpoch(5), Some("c"))
     );
-    running.epochs.answers.subscribe().wait_for(|answers| *answers > 0).await.unwrap();
+    running.epochs.responses.subscribe().wait_for(|responses| *responses > 0).await.unwrap();
     assert!(!running.statuses.borrow().unfenced);
     running.cache.publish(Arc::new(MetadataImage { version: 7, ..MetadataImage::default() }));
     controller.until(|script| script.heartbeats.last().is_some_and(|beat| beat.metadata_version == 7)).await;
@@ -174,15 +174,15 @@ async fn a_broker_whose_epoch_is_stale_registers_again_as_one_that_never_stopped
 async fn a_session_outlives_a_controller_that_is_silent_for_a_while() {
     let controller = FakeController::start(Script::default());
     let running = run(&controller);
-    let mut answers = running.epochs.answers.subscribe();
-    answers.wait_for(|answers| *answers > 0).await.unwrap();
+    let mut responses = running.epochs.responses.subscribe();
+    responses.wait_for(|responses| *responses > 0).await.unwrap();
     controller.script(|script| script.heartbeat = None);
     let sent = controller.script(|script| script.heartbeats.len());
     // The stream is given up and opened again.
     controller.until(|script| script.heartbeats.len() > sent + 30).await;
-    let before = *answers.borrow_and_update();
+    let before = *responses.borrow_and_update();
     controller.script(|script| script.heartbeat = Some(BrokerHeartbeatReply::default()));
-    answers.wait_for(|answers| *answers > before).await.unwrap();
+    responses.wait_for(|responses| *responses > before).await.unwrap();
     assert_eq!(controller.script(|script| script.registrations.len()), 1, "the session went on");
 }
 
@@ -224,11 +224,11 @@ async fn a_broker_that_has_not_what_is_counted_on_registers_again_without_it() {
     let controller = FakeController::start(Script::default());
     let mut running = run(&controller);
     // By then its replicas know the registration.
-    running.epochs.answers.subscribe().wait_for(|answers| *answers > 0).await.unwrap();
+    running.epochs.responses.subscribe().wait_for(|responses| *responses > 0).await.unwrap();
     let at = |partition| TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition };
     *running.epochs.missing.lock() = MissingReplicas { gone: [at(0)].into(), unconfirmed: [at(1)].into() };
     controller.until(|script| script.registrations.len() >= 2).await;
-    let told = |request: &RegisterBrokerRequest| (request.damaged.len(), request.missing.len());
+    let told = |request: &RegisterBrokerRequest| (request.corrupt.len(), request.missing.len());
     let told: Vec<_> = controller.script(|script| script.registrations.iter().take(2).map(told).collect());
     assert_eq!(told, [(0, 0), (1, 1)]);
     running.statuses.wait_for(|status| status.unfenced).await.unwrap();
@@ -260,8 +260,8 @@ async fn a_broker_of_another_cluster_gives_up_with_the_controllers_words() {
 
 #[test]
 fn time_without_an_active_controller_does_not_prove_a_duplicate() {
-    let (began, mut refusals) = (tokio::time::Instant::now(), DuplicateRefusals::default());
-    let mut proves = |ms: u64| refusals.proves_duplicate(began + Duration::from_millis(ms), Duration::from_secs(1));
+    let (began, mut rejections) = (tokio::time::Instant::now(), DuplicateRejections::default());
+    let mut proves = |ms: u64| rejections.proves_duplicate(began + Duration::from_millis(ms), Duration::from_secs(1));
     assert!(!proves(0));
     assert!(!(8_000..=13_000).step_by(50).any(&mut proves));
     assert!(proves(13_050));

@@ -47,7 +47,7 @@ struct Bench {
 }
 
 /// Calls never get a result, so no topic is created.
-fn no_answers() -> Arc<super::runtime::CallSender<Groups>> {
+fn no_responses() -> Arc<super::runtime::CallSender<Groups>> {
     Arc::new(|_, _| std::future::pending().boxed())
 }
 
@@ -61,10 +61,10 @@ impl Bench {
         Bench::waiting(log, config, Duration::from_millis(200))
     }
 
-    fn waiting(log: FakeLog, config: CoordinatorConfig, answer_timeout: Duration) -> Bench {
+    fn waiting(log: FakeLog, config: CoordinatorConfig, response_timeout: Duration) -> Bench {
         let log = Arc::new(log);
-        let runtime = RuntimeConfig { broker_id: ME, answer_timeout, message_max_bytes: LIMITS.batch };
-        let service = CoordinatorService::over(log.clone(), config, runtime, no_answers(), Handle::current());
+        let runtime = RuntimeConfig { broker_id: ME, response_timeout, message_max_bytes: LIMITS.batch };
+        let service = CoordinatorService::over(log.clone(), config, runtime, no_responses(), Handle::current());
         Bench { log, service, image: Arc::default() }
     }
 
@@ -281,7 +281,7 @@ async fn a_marker_makes_pending_offsets_count() {
 }
 
 #[tokio::test]
-async fn offsets_are_refused_if_their_transaction_ended_while_its_coordinator_was_asked() {
+async fn offsets_are_rejected_if_their_transaction_ended_while_its_coordinator_was_asked() {
     let mut bench = Bench::new(FakeLog::default());
     bench.lead().await;
     let at = TopicIdPartition { topic_id: OFFSETS, partition: 0 };
@@ -305,7 +305,7 @@ async fn offsets_are_refused_if_their_transaction_ended_while_its_coordinator_wa
 }
 
 #[tokio::test]
-async fn a_commit_is_answered_when_it_is_committed_and_survives_a_move() {
+async fn a_commit_gets_a_response_when_it_is_committed_and_survives_a_move() {
     let mut bench = Bench::new(FakeLog::default());
     bench.lead().await;
     bench.log.hold_commits();
@@ -338,7 +338,7 @@ async fn a_commit_that_cannot_be_had_in_time_may_be_repeated() {
 }
 
 #[tokio::test]
-async fn a_refused_write_takes_back_nothing_but_itself() {
+async fn a_rejected_write_takes_back_nothing_but_itself() {
     let mut bench = Bench::new(FakeLog::default());
     bench.lead().await;
     assert_eq!(bench.commit(1).await, ErrorCode::None);
@@ -379,7 +379,7 @@ async fn a_write_that_may_have_happened_has_the_log_read_again() {
 }
 
 #[tokio::test]
-async fn losing_the_partition_answers_everyone() {
+async fn losing_the_partition_completes_all_pending_requests() {
     let mut bench = Bench::new(FakeLog::default());
     bench.lead().await;
     let (_, member) = bench.join("").await;

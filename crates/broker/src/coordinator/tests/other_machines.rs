@@ -15,7 +15,7 @@ use crate::coordinator::shell::Shell;
 fn lead<M: Machine<Config = (), Call = Str, CallResult = (Str, i32)>>(log: Arc<FakeLog>) -> Arc<Runtime<M>> {
     let dial = |_: LeaderEpoch, name: Str| async move { (name, 7) }.boxed();
     let shell = Shell::Running(Handle::current(), Arc::new(dial));
-    let config = RuntimeConfig { broker_id: ME, answer_timeout: Duration::from_secs(5), message_max_bytes: 1_000 };
+    let config = RuntimeConfig { broker_id: ME, response_timeout: Duration::from_secs(5), message_max_bytes: 1_000 };
     let runtime = Runtime::<M>::new(shell, log, (), config, Arc::new(SystemClock::start()));
     tokio::spawn(crate::coordinator::timer::run(Arc::downgrade(&runtime)));
     let mut image = MetadataImage::default();
@@ -33,11 +33,11 @@ async fn ask(runtime: &Runtime<Errands>, name: &str, request: &Request) -> Optio
     let request_context = RequestContext { version: 0, client_id: "c".into(), client_host: "/127.0.0.1".into() };
     loop {
         let asked = runtime.driver_of(name).unwrap().ask(&request_context, request);
-        let answer = match asked {
-            Ok(answer) => answer,
+        let response = match asked {
+            Ok(response) => response,
             Err(receiver) => runtime.received(None, receiver).await,
         };
-        match answer {
+        match response {
             Ok(result) => return result,
             Err(ErrorCode::CoordinatorLoadInProgress) => tokio::task::yield_now().await,
             Err(error) => panic!("{error}"),
@@ -46,7 +46,7 @@ async fn ask(runtime: &Runtime<Errands>, name: &str, request: &Request) -> Optio
 }
 
 #[tokio::test]
-async fn another_broker_answers_for_the_client() {
+async fn another_broker_responds_for_the_client() {
     let log = Arc::new(FakeLog::default());
     let runtime = lead::<Errands>(Arc::clone(&log));
     assert_eq!(run(&runtime, "a").await, Some(7));
@@ -140,8 +140,8 @@ async fn a_panic_is_survived_only_in_a_request_that_reads() {
     while driver.is_loading() {
         tokio::task::yield_now().await;
     }
-    let answers = [Probing::PanicWhileReading, Probing::Read, Probing::Write]
+    let responses = [Probing::PanicWhileReading, Probing::Read, Probing::Write]
         .map(|request| driver.ask(&RequestContext::this_broker(), &request).unwrap());
-    assert_eq!(answers, [Err(ErrorCode::UnknownServerError), Ok(true), Ok(false)]);
+    assert_eq!(responses, [Err(ErrorCode::UnknownServerError), Ok(true), Ok(false)]);
     runtime.shutdown();
 }

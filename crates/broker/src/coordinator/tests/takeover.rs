@@ -24,8 +24,8 @@ fn kafkas_log() -> Arc<FakeLog> {
 /// Loads the log as the only partition of the share groups' states.
 async fn lead(log: &Arc<FakeLog>, cleanup_policy: &str) -> Arc<Runtime<ShareState>> {
     let shell = Shell::<ShareState>::Running(Handle::current(), Arc::new(|_, call| match call {}));
-    let answer_timeout = Duration::from_secs(60);
-    let config = RuntimeConfig { broker_id: ME, answer_timeout, message_max_bytes: LIMITS.batch };
+    let response_timeout = Duration::from_secs(60);
+    let config = RuntimeConfig { broker_id: ME, response_timeout, message_max_bytes: LIMITS.batch };
     let runtime = Runtime::new(shell, log.clone(), (), config, Arc::new(SystemClock::start()));
     let resource = ConfigResource::topic(SHARE_STATE_TOPIC);
     let records = vec![
@@ -58,7 +58,7 @@ async fn share_state_that_is_not_compacted_is_pruned_and_loses_nothing() {
 }
 
 #[tokio::test]
-async fn share_state_is_not_pruned_if_it_is_compacted_or_a_snapshot_is_refused() {
+async fn share_state_is_not_pruned_if_it_is_compacted_or_a_snapshot_is_rejected() {
     for cleanup_policy in ["compact", "delete"] {
         let log = kafkas_log();
         let runtime = lead(&log, cleanup_policy).await;

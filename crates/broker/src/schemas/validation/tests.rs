@@ -56,7 +56,7 @@ fn check(registry: &Registry, rules: SchemaValidation, batch: BatchBuilder) -> R
 fn a_value_needs_a_schema_under_the_subject_of_the_strategy() {
     let registry = registry();
     let decoding = SchemaValidation { decodes_payloads: true, ..of_values(TopicName) };
-    for (rules, value, refusal) in [
+    for (rules, value, rejection) in [
         (of_values(TopicName), frame(1, b"anything"), None),
         (of_values(TopicName), frame(5, b""), None),
         (decoding, frame(4, br#"{"id":"1"}"#), None),
@@ -75,10 +75,10 @@ fn a_value_needs_a_schema_under_the_subject_of_the_strategy() {
         (decoding, frame(1, b""), Some("paid")),
         (decoding, frame(4, b"{}"), None),
         (decoding, frame(4, b"[]"), Some("does not match its schema 4")),
-        (decoding, frame(4, &vec![b' '; JSON_BYTES_MAX + 1]), Some("Write smaller records")),
+        (decoding, frame(4, &vec![b' '; MAX_JSON_BYTES + 1]), Some("Write smaller records")),
         (decoding, frame(5, b""), Some("cannot be parsed")),
     ] {
-        match (check(&registry, rules, batch(&[value])).err(), refusal) {
+        match (check(&registry, rules, batch(&[value])).err(), rejection) {
             (Some(message), Some(words)) => assert!(message.contains(words), "{message}"),
             (message, words) => assert_eq!(message.as_deref(), words, "{rules:?}"),
         }

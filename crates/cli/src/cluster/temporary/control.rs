@@ -11,13 +11,13 @@ use tokio::sync::{mpsc, oneshot};
 use super::cluster::{Cluster, State};
 use super::description;
 
-const LINE_BYTES_MAX: usize = 1_024;
-const QUEUED_LINES_MAX: usize = 1_024;
+const MAX_LINE_BYTES: usize = 1_024;
+const MAX_QUEUED_LINES: usize = 1_024;
 const USAGE: &str = "expected kill ID, stop ID, pause ID, resume ID, start ID, leader TOPIC PARTITION, or status";
 
 /// Starts the cluster, and responds to requests until the input ends.
 pub async fn serve(cluster: &mut Cluster<'_>, topics: &[NewTopic]) -> Result<(), String> {
-    let (sender, mut lines) = mpsc::channel(QUEUED_LINES_MAX);
+    let (sender, mut lines) = mpsc::channel(MAX_QUEUED_LINES);
     let (abandon, abandoned) = oneshot::channel();
     let reader = std::thread::Builder::new().name("input".to_owned()).spawn(move || {
         if let Err(error) = read_lines(&sender) {
@@ -47,8 +47,8 @@ fn read_lines(lines: &mpsc::Sender<String>) -> io::Result<()> {
     let mut input = io::stdin().lock();
     loop {
         let mut line = Vec::new();
-        let length = input.by_ref().take(LINE_BYTES_MAX as u64).read_until(b'\n', &mut line)?;
-        if length == LINE_BYTES_MAX && !line.ends_with(b"\n") {
+        let length = input.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut line)?;
+        if length == MAX_LINE_BYTES && !line.ends_with(b"\n") {
             input.skip_until(b'\n')?;
             // No request is this long. An empty line is rejected too.
             line.clear();

@@ -19,7 +19,7 @@ pub fn of_cluster(cluster: &Cluster<'_>) -> Result<Value, String> {
     }
     for (field, file) in [("client_properties", LIBRDKAFKA_CLIENT), ("java_client_properties", JAVA_CLIENT)] {
         if cluster.is_secure() {
-            let text = std::fs::read_to_string(closed::folder(cluster.directory()).join(file));
+            let text = std::fs::read_to_string(closed::security_directory(cluster.directory()).join(file));
             let text = text.map_err(|error| format!("cannot read {file}: {error}"))?;
             for line in properties::parse(&text).map_err(|error| format!("{file}: {error}"))? {
                 description[field][line.key] = line.value.into();

@@ -1,12 +1,12 @@
 //! The credentials with which a node or a tool authenticates.
 
-use raftsman_net::Login;
+use raftsman_net::SaslCredentials;
 use raftsman_sasl::Mechanism;
 use raftsman_settings::node;
 
 use super::modules::ModuleOptions;
 use super::oauth;
-use super::values::{LoginValues, OfClient};
+use super::values::{CredentialValues, OfClient};
 
 const KERBEROS: &str = "GSSAPI";
 
@@ -14,23 +14,27 @@ const KERBEROS: &str = "GSSAPI";
 ///
 /// # Errors
 /// What is missing or not supported. No secret is quoted.
-pub fn client_login(property: impl Fn(&str) -> Option<String>) -> Result<Login, String> {
+pub fn client_credentials(property: impl Fn(&str) -> Option<String>) -> Result<SaslCredentials, String> {
     let name = property("sasl.mechanism").filter(|name| !name.is_empty());
     let mechanism = name.as_deref().and_then(Mechanism::from_name).ok_or_else(|| {
         format!("{}: set sasl.mechanism to one of {}", not_served(name.as_deref().unwrap_or(KERBEROS)), served())
     })?;
     let values = OfClient(&property);
-    login(&values, mechanism, ModuleOptions::of_client(values.text(node::SASL_JAAS_CONFIG).as_deref(), mechanism)?)
+    auth(&values, mechanism, ModuleOptions::of_client(values.text(node::SASL_JAAS_CONFIG).as_deref(), mechanism)?)
 }
 
-pub(super) fn login(values: &impl LoginValues, mechanism: Mechanism, module: ModuleOptions) -> Result<Login, String> {
+pub(super) fn auth(
+    values: &impl CredentialValues,
+    mechanism: Mechanism,
+    module: ModuleOptions,
+) -> Result<SaslCredentials, String> {
     if mechanism != Mechanism::Plain {
         let classes =
             [node::SASL_LOGIN_CALLBACK_HANDLER_CLASS, node::SASL_CLIENT_CALLBACK_HANDLER_CLASS, node::SASL_LOGIN_CLASS];
         classes.into_iter().try_for_each(|setting| oauth::check_class(values, setting))?;
     }
     let variant = match mechanism {
-        Mechanism::OauthBearer => return oauth::login(values, &module.options.unwrap_or_default()),
+        Mechanism::OauthBearer => return oauth::auth(values, &module.options.unwrap_or_default()),
         Mechanism::Plain => None,
         Mechanism::Scram(variant) => Some(variant),
     };
@@ -41,9 +45,9 @@ pub(super) fn login(values: &impl LoginValues, mechanism: Mechanism, module: Mod
     };
     let is_token = options.get("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true"));
     Ok(match variant {
-        None => Login::plain(name, password),
-        Some(variant) if is_token => Login::delegation_token(variant, name, password),
-        Some(variant) => Login::scram(variant, name, password),
+        None => SaslCredentials::plain(name, password),
+        Some(variant) if is_token => SaslCredentials::delegation_token(variant, name, password),
+        Some(variant) => SaslCredentials::scram(variant, name, password),
     })
 }
 

@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use raftsman_net::{Login, SaslServer, SaslSettings};
+use raftsman_net::{SaslCredentials, SaslServer, SaslSettings};
 use raftsman_sasl::Mechanism;
 use raftsman_settings::node;
 
-pub use self::client::client_login;
+pub use self::client::client_credentials;
 use self::modules::ModuleOptions;
 use self::values::OfListener;
 use crate::input::{ConfigError, Settings};
@@ -46,7 +46,11 @@ pub enum NodeTraffic {
 ///
 /// # Errors
 /// The settings are incomplete, or those keys cannot be fetched.
-pub fn sasl_server(settings: &Settings, listener: &str, own: Option<&Login>) -> Result<SaslServer, ConfigError> {
+pub fn sasl_server(
+    settings: &Settings,
+    listener: &str,
+    own: Option<&SaslCredentials>,
+) -> Result<SaslServer, ConfigError> {
     SaslServer::start(sasl_settings(settings, listener, own)?).map_err(|why| {
         ConfigError::Contradiction(format!(
             "listener {listener} has no keys from {}: {why}",
@@ -58,7 +62,7 @@ pub fn sasl_server(settings: &Settings, listener: &str, own: Option<&Login>) -> 
 pub(crate) fn sasl_settings(
     settings: &Settings,
     listener: &str,
-    own: Option<&Login>,
+    own: Option<&SaslCredentials>,
 ) -> Result<SaslSettings, ConfigError> {
     let of = |mechanism| OfListener { settings, listener, mechanism };
     // What holds for the whole listener may have the prefix of PLAIN, too.
@@ -124,24 +128,26 @@ pub fn sasl_differences(settings: &Settings, listener: &str, server: &SaslServer
 ///
 /// # Errors
 /// Why the settings provide none.
-pub fn trial_login(settings: &Settings, listener: &str, mechanism: Mechanism) -> Result<Login, String> {
+pub fn trial_credentials(settings: &Settings, listener: &str, mechanism: Mechanism) -> Result<SaslCredentials, String> {
     let values = OfListener { settings, listener, mechanism };
     let module = ModuleOptions::of_listener(values).map_err(|error| error.to_string())?;
     if mechanism == Mechanism::Plain {
         let user = plain_users(listener, module).ok().and_then(|mut users| users.pop_first());
-        return user.map(|(name, password)| Login::plain(&name, &password)).ok_or_else(|| "it has no users".to_owned());
+        return user
+            .map(|(name, password)| SaslCredentials::plain(&name, &password))
+            .ok_or_else(|| "it has no users".to_owned());
     }
     // Kafka's examples give brokers an unsigned token as a placeholder, even beside a validator of signed tokens.
     if mechanism == Mechanism::OauthBearer && oauth::lacks_signed_token(&values) {
         return Err(format!("the node gets no token without {}", node::SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL));
     }
-    let login = client::login(&values, mechanism, module)?;
-    login.prepare().map(|()| login)
+    let auth = client::auth(&values, mechanism, module)?;
+    auth.prepare().map(|()| auth)
 }
 
-/// Whether [`login`] has generated these credentials.
-pub fn is_generated(login: &Login) -> bool {
-    login.user_name().is_some_and(|name| *name == GENERATED.0)
+/// Whether [`auth`] has generated these credentials.
+pub fn is_generated(auth: &SaslCredentials) -> bool {
+    auth.user_name().is_some_and(|name| *name == GENERATED.0)
 }
 
 /// Adds a mechanism. After an error nothing is changed.
@@ -179,7 +185,7 @@ fn offer(sasl: &mut SaslSettings, values: OfListener<'_>, is_required: bool, is_
 }
 
 /// Mechanisms that are not served are left out, because Kafka's default is one of them.
-fn enabled_mechanisms(values: OfListener<'_>, own: Option<&Login>) -> Result<Vec<Mechanism>, ConfigError> {
+fn enabled_mechanisms(values: OfListener<'_>, own: Option<&SaslCredentials>) -> Result<Vec<Mechanism>, ConfigError> {
     let OfListener { settings, listener, .. } = values;
     let key = values.key(node::SASL_ENABLED_MECHANISMS);
     let (mut enabled, mut unserved) = (Vec::new(), Vec::new());
@@ -194,7 +200,7 @@ fn enabled_mechanisms(values: OfListener<'_>, own: Option<&Login>) -> Result<Vec
         let why = format!("{}: set {key} to one or more of {}", unserved.join(", "), client::served());
         return Err(of_listener(listener, &why));
     }
-    if let Some(own) = own.map(Login::mechanism).filter(|own| !enabled.contains(own)) {
+    if let Some(own) = own.map(SaslCredentials::mechanism).filter(|own| !enabled.contains(own)) {
         return Err(of_listener(listener, &format!("nodes authenticate there with {own}, so add it to {key}")));
     }
     for why in unserved {
@@ -223,13 +229,13 @@ fn plain_users(listener: &str, module: ModuleOptions) -> Result<BTreeMap<String,
 ///
 /// # Errors
 /// The settings are incomplete, or the provider gives no token.
-pub fn login(settings: &Settings, listener: &str, traffic: NodeTraffic) -> Result<Login, ConfigError> {
+pub fn auth(settings: &Settings, listener: &str, traffic: NodeTraffic) -> Result<SaslCredentials, ConfigError> {
     let key = match traffic {
         NodeTraffic::InterBroker | NodeTraffic::SingleNode => node::SASL_MECHANISM_INTER_BROKER_PROTOCOL,
         NodeTraffic::Controller => node::SASL_MECHANISM_CONTROLLER_PROTOCOL,
     };
     let name = settings.text(key).unwrap_or_default();
-    let allowed = || settings.refuse(key, format!("one of {}, because {}", client::served(), client::not_served(name)));
+    let allowed = || settings.reject(key, format!("one of {}, because {}", client::served(), client::not_served(name)));
     let values = OfListener { settings, listener, mechanism: Mechanism::from_name(name).ok_or_else(allowed)? };
     let mut module = ModuleOptions::of_listener(values)?;
     if traffic == NodeTraffic::SingleNode && values.mechanism != Mechanism::OauthBearer && module.lacks_credentials() {
@@ -237,9 +243,9 @@ pub fn login(settings: &Settings, listener: &str, traffic: NodeTraffic) -> Resul
         let (name, password) = GENERATED.clone();
         module.options = Some([("username".to_owned(), name), ("password".to_owned(), password)].into());
     }
-    let login = client::login(&values, values.mechanism, module);
-    let prepared = login.and_then(|login| match login.prepare() {
-        Ok(()) => Ok(login),
+    let auth = client::auth(&values, values.mechanism, module);
+    let prepared = auth.and_then(|auth| match auth.prepare() {
+        Ok(()) => Ok(auth),
         Err(why) => Err(format!("no OAuth token from {why}")),
     });
     prepared.map_err(|why| {

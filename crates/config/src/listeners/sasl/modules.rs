@@ -38,7 +38,8 @@ impl ModuleOptions {
     /// The order is Kafka's, followed by the keys without a mechanism, which Kafka ignores.
     pub fn of_listener(values: OfListener<'_>) -> Result<ModuleOptions, ConfigError> {
         let OfListener { settings, listener, mechanism } = values;
-        let [own, of_mechanism, of_listener, general] = node::SASL_JAAS_CONFIG.login_names(listener, mechanism.name());
+        let [own, of_mechanism, of_listener, general] =
+            node::SASL_JAAS_CONFIG.authentication_names(listener, mechanism.name());
         let in_settings = |keys: [&Prefixed<String>; 2]| {
             let Some(key) = keys.into_iter().find(|key| settings.is_given(*key)) else { return Ok(None) };
             let modules =

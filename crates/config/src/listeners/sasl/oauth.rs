@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use raftsman_net::{KeySource, Login, Provider, ProviderTimeouts, TokenSource};
+use raftsman_net::{KeySource, Provider, ProviderTimeouts, SaslCredentials, TokenSource};
 use raftsman_sasl::{Extensions, TokenRequest, TokenRules, Trust, UnsecuredClaims};
 use raftsman_settings::syntax::elements;
 use raftsman_settings::{Setting, node};
 
 use super::modules::Options;
-use super::values::LoginValues;
+use super::values::CredentialValues;
 
 const NO_KEYS: &str = "set sasl.oauthbearer.jwks.endpoint.url to the provider's JWKS endpoint, because tokens cannot be verified \
      without its keys";
@@ -31,9 +31,9 @@ const KAFKAS_CLASSES: [&str; 12] = [
 ];
 /// Kafka waits for a provider without a limit.
 const TIMEOUT: Duration = Duration::from_secs(5);
-const KEYS_REFRESH_MIN: Duration = Duration::from_secs(1);
+const MIN_KEYS_REFRESH: Duration = Duration::from_secs(1);
 
-pub(super) fn check_class(values: &impl LoginValues, setting: Setting<String>) -> Result<(), String> {
+pub(super) fn check_class(values: &impl CredentialValues, setting: Setting<String>) -> Result<(), String> {
     let Some(class) = values.text(setting) else { return Ok(()) };
     let name = class.strip_prefix("org.apache.kafka.common.security.").and_then(|rest| rest.rsplit('.').next());
     if name.is_some_and(|name| KAFKAS_CLASSES.contains(&name)) {
@@ -44,7 +44,7 @@ pub(super) fn check_class(values: &impl LoginValues, setting: Setting<String>) -
 
 /// There are no keys only if unsecured tokens are asked for.
 pub(super) fn token_checks(
-    values: &impl LoginValues,
+    values: &impl CredentialValues,
     options: &Options,
     is_required: bool,
 ) -> Result<(TokenRules, Option<KeySource>), String> {
@@ -86,11 +86,11 @@ pub(super) fn token_checks(
         clock_skew: Duration::from_secs(skew_seconds.try_into().unwrap_or(0)),
     };
     let refresh = values.millis(node::SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS)?.unwrap_or_default();
-    Ok((rules, Some(KeySource { provider, refresh: refresh.max(KEYS_REFRESH_MIN), is_required })))
+    Ok((rules, Some(KeySource { provider, refresh: refresh.max(MIN_KEYS_REFRESH), is_required })))
 }
 
 /// Whether the listener requires signed tokens, and the node has no source of one.
-pub(super) fn lacks_signed_token(values: &impl LoginValues) -> bool {
+pub(super) fn lacks_signed_token(values: &impl CredentialValues) -> bool {
     values.text(node::SASL_SERVER_CALLBACK_HANDLER_CLASS).as_deref() != Some(UNSECURED_VALIDATOR)
         && values.text(node::SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL).is_none()
 }
@@ -111,7 +111,7 @@ fn unsecured_rules(options: &Options) -> Result<TokenRules, String> {
 
 /// `None` if its URL is not set. As in Kafka, the `ssl.*` for https are options of the login module.
 fn provider(
-    values: &impl LoginValues,
+    values: &impl CredentialValues,
     options: &Options,
     url: Setting<String>,
     [backoff, backoff_max]: [Setting<i64>; 2],
@@ -129,7 +129,7 @@ fn provider(
     Provider::new(&text, ssl, timeouts).map(Some).map_err(|why| format!("{url}: {why}"))
 }
 
-pub(super) fn login(values: &impl LoginValues, options: &Options) -> Result<Login, String> {
+pub(super) fn auth(values: &impl CredentialValues, options: &Options) -> Result<SaslCredentials, String> {
     check_class(values, node::SASL_OAUTHBEARER_JWT_RETRIEVER_CLASS)?;
     let extensions = |prefix: &str| {
         Extensions::new(options.iter().filter_map(|(name, value)| Some((name.strip_prefix(prefix)?, value.as_str()))))
@@ -140,17 +140,17 @@ pub(super) fn login(values: &impl LoginValues, options: &Options) -> Result<Logi
         if !options.keys().any(|name| name.starts_with("unsecuredLogin")) {
             return Err(format!("OAUTHBEARER needs {url}: the provider's token endpoint, or a file: URL of a token"));
         }
-        return Ok(Login::unsecured_bearer(
+        return Ok(SaslCredentials::unsecured_bearer(
             UnsecuredClaims::from_options(options)?,
             extensions("unsecuredLoginExtension_")?,
         ));
     };
     let request = (!provider.is_file()).then(|| token_request(values, options)).transpose()?;
     let subject_claim = values.text(node::SASL_OAUTHBEARER_SUB_CLAIM_NAME).unwrap_or_default();
-    Ok(Login::bearer(TokenSource { provider, request, subject_claim }, extensions("extension_")?))
+    Ok(SaslCredentials::bearer(TokenSource { provider, request, subject_claim }, extensions("extension_")?))
 }
 
-fn token_request(values: &impl LoginValues, options: &Options) -> Result<TokenRequest, String> {
+fn token_request(values: &impl CredentialValues, options: &Options) -> Result<TokenRequest, String> {
     let value = |setting: Setting<String>, option: &str| values.text(setting).or_else(|| options.get(option).cloned());
     let required = |setting, option| {
         value(setting, option).ok_or_else(|| {

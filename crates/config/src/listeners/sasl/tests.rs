@@ -22,13 +22,13 @@ fn listener(lines: &[&str]) -> Result<SaslSettings, String> {
     sasl_settings(&settings(lines)?, "OUT", None).map_err(|error| error.to_string())
 }
 
-fn client(lines: &[&str]) -> Result<Login, String> {
+fn client(lines: &[&str]) -> Result<SaslCredentials, String> {
     let properties: BTreeMap<String, String> = pairs(lines).into_iter().collect();
-    client_login(|key| properties.get(key).cloned())
+    client_credentials(|key| properties.get(key).cloned())
 }
 
 #[track_caller]
-fn assert_refused<T: std::fmt::Debug>(result: Result<T, String>, why: &str) {
+fn assert_rejected<T: std::fmt::Debug>(result: Result<T, String>, why: &str) {
     let error = result.unwrap_err();
     assert!(error.contains(why) && !error.contains("hunter2"), "{error}");
 }
@@ -38,7 +38,7 @@ fn a_mistake_is_reported_without_the_passwords() {
     for key in ["sasl.jaas.config", "plain.sasl.jaas.config", "listener.name.out.plain.sasl.jaas.config"] {
         for options in ["user_a=\"hunter2", "user_a=x; hunter2 required;"] {
             let lines = ["sasl.enabled.mechanisms=PLAIN\n", key, "=PlainLoginModule required ", options];
-            assert_refused(listener(&lines), key);
+            assert_rejected(listener(&lines), key);
         }
     }
 }
@@ -51,8 +51,8 @@ fn each_mechanism_has_its_own_settings_and_kerberos_is_left_out() {
     let found: Vec<_> = sasl.mechanisms.iter().map(|(mechanism, lifetime)| (mechanism.name(), *lifetime)).collect();
     assert_eq!(found, [("SCRAM-SHA-512", Some(Duration::from_millis(7))), ("PLAIN", None)]);
     assert_eq!(sasl.max_receive_bytes, 32 << 10);
-    assert_refused(listener(&[]), "Kerberos");
-    assert_refused(client(&[]), "Kerberos");
+    assert_rejected(listener(&[]), "Kerberos");
+    assert_rejected(client(&[]), "Kerberos");
 }
 
 #[test]
@@ -62,12 +62,12 @@ fn a_node_has_a_mechanism_for_each_kind_of_traffic() {
         "listener.name.out.scram-sha-256.sasl.jaas.config=ScramLoginModule required username=node password=hunter2;",
     ]);
     let settings = settings.unwrap();
-    let own = login(&settings, "OUT", NodeTraffic::Controller).unwrap();
+    let own = auth(&settings, "OUT", NodeTraffic::Controller).unwrap();
     assert_eq!((own.mechanism().name(), own.user_name().as_deref()), ("SCRAM-SHA-256", Some("node")));
     assert!(!format!("{own:?}").contains("hunter2"));
-    assert_refused(login(&settings, "OUT", NodeTraffic::InterBroker).map_err(|error| error.to_string()), "Kerberos");
+    assert_rejected(auth(&settings, "OUT", NodeTraffic::InterBroker).map_err(|error| error.to_string()), "Kerberos");
     let server = sasl_server(&settings, "OUT", Some(&own));
-    assert_refused(server.map_err(|error| error.to_string()), "add it to sasl.enabled.mechanisms");
+    assert_rejected(server.map_err(|error| error.to_string()), "add it to sasl.enabled.mechanisms");
 }
 
 /// CVE-2023-25194, CVE-2025-27818.
@@ -76,24 +76,24 @@ fn modules_and_classes_that_are_not_kafkas_end_the_start() {
     for class in ["JndiLoginModule", "LdapLoginModule", "OurLoginModule"] {
         let jaas = format!("sasl.jaas.config=com.sun.security.auth.module.{class} required password=hunter2;\n");
         for mechanism in Mechanism::ALL {
-            assert_refused(listener(&[&jaas, "sasl.enabled.mechanisms=", mechanism.name()]), class);
-            assert_refused(client(&[&jaas, "sasl.mechanism=", mechanism.name()]), class);
+            assert_rejected(listener(&[&jaas, "sasl.enabled.mechanisms=", mechanism.name()]), class);
+            assert_rejected(client(&[&jaas, "sasl.mechanism=", mechanism.name()]), class);
         }
     }
     for mechanism in ["scram-sha-256", "oauthbearer"] {
         let line = format!("listener.name.out.{mechanism}.sasl.server.callback.handler.class=com.example.Check");
-        assert_refused(settings(&[&line]), "Java classes are not run");
+        assert_rejected(settings(&[&line]), "Java classes are not run");
     }
-    assert_refused(listener(&[OAUTH, KEYS, "sasl.oauthbearer.jwt.validator.class=a.DefaultJwtValidator"]), "not run");
-    assert_refused(client(&["sasl.mechanism=OAUTHBEARER\nsasl.login.callback.handler.class=a.Token"]), "a.Token");
+    assert_rejected(listener(&[OAUTH, KEYS, "sasl.oauthbearer.jwt.validator.class=a.DefaultJwtValidator"]), "not run");
+    assert_rejected(client(&["sasl.mechanism=OAUTHBEARER\nsasl.login.callback.handler.class=a.Token"]), "a.Token");
 }
 
 /// CVE-2026-33557.
 #[test]
 fn oauth_needs_keys_an_issuer_and_an_audience_unless_they_are_waived() {
-    assert_refused(listener(&[OAUTH, ISSUER, AUDIENCE]), "jwks.endpoint.url");
-    assert_refused(listener(&[OAUTH, KEYS, AUDIENCE]), "allow.unverified.issuer");
-    assert_refused(listener(&[OAUTH, KEYS, ISSUER]), "allow.unverified.audience");
+    assert_rejected(listener(&[OAUTH, ISSUER, AUDIENCE]), "jwks.endpoint.url");
+    assert_rejected(listener(&[OAUTH, KEYS, AUDIENCE]), "allow.unverified.issuer");
+    assert_rejected(listener(&[OAUTH, KEYS, ISSUER]), "allow.unverified.audience");
     let trust = |lines: &[&str]| listener(lines).unwrap().token_rules.unwrap().trust;
     let signed = Trust::Signed { issuer: Some("i".into()), audiences: vec!["a".into(), "b".into()] };
     assert_eq!(trust(&[OAUTH, KEYS, ISSUER, AUDIENCE]), signed);
@@ -103,7 +103,7 @@ fn oauth_needs_keys_an_issuer_and_an_audience_unless_they_are_waived() {
                      oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
     assert!(matches!(trust(&[OAUTH, unsecured]), Trust::Unsecured { .. }));
     let server = sasl_server(&settings(&[OAUTH, KEYS, ISSUER, AUDIENCE]).unwrap(), "OUT", None);
-    assert_refused(server.map_err(|error| error.to_string()), "/no/such/keys.json");
+    assert_rejected(server.map_err(|error| error.to_string()), "/no/such/keys.json");
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn what_stands_beside_plain_ends_the_start_only_if_nodes_use_it() {
     let own = "sasl.jaas.config=OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=node;";
     let own = client(&["sasl.mechanism=OAUTHBEARER\n", own]).unwrap();
     for (settings, why) in [(no_keys, "/no/such/keys.json"), (settings(&[enabled, PLAIN]).unwrap(), "endpoint.url")] {
-        assert_refused(sasl_server(&settings, "OUT", Some(&own)).map_err(|error| error.to_string()), why);
+        assert_rejected(sasl_server(&settings, "OUT", Some(&own)).map_err(|error| error.to_string()), why);
     }
 }
 
@@ -138,17 +138,17 @@ fn urls_and_modules_cannot_be_set_by_request() {
 }
 
 #[test]
-fn a_client_names_what_its_login_lacks() {
+fn a_client_names_what_its_authentication_lacks() {
     let (scram, oauth) = ("sasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config=", "sasl.mechanism=OAUTHBEARER\n");
-    assert_refused(client(&[scram, "PlainLoginModule required username=a password=hunter2;"]), "ScramLoginModule");
-    assert_refused(client(&[scram, "ScramLoginModule required password=hunter2;"]), "no username");
+    assert_rejected(client(&[scram, "PlainLoginModule required username=a password=hunter2;"]), "ScramLoginModule");
+    assert_rejected(client(&[scram, "ScramLoginModule required password=hunter2;"]), "no username");
     let token = client(&[scram, "ScramLoginModule required username=id password=hunter2 tokenauth=\"true\";"]);
     assert_eq!(token.unwrap().user_name(), None);
-    assert_refused(client(&[oauth]), "token.endpoint.url");
+    assert_rejected(client(&[oauth]), "token.endpoint.url");
     let url = |url: &str| format!("sasl.oauthbearer.token.endpoint.url={url}\n");
-    assert_refused(client(&[oauth, &url("http://127.0.0.1:1/token")]), "clientId");
-    assert_refused(client(&[oauth, &url("http://a:hunter2@127.0.0.1:1/")]), "must not contain");
-    assert_refused(client(&[oauth, &url("ldap://127.0.0.1:1/")]), "https://");
+    assert_rejected(client(&[oauth, &url("http://127.0.0.1:1/token")]), "clientId");
+    assert_rejected(client(&[oauth, &url("http://a:hunter2@127.0.0.1:1/")]), "must not contain");
+    assert_rejected(client(&[oauth, &url("ldap://127.0.0.1:1/")]), "https://");
     let unsecured = "sasl.jaas.config=OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=ann;";
     assert_eq!(client(&[oauth, unsecured]).unwrap().user_name().as_deref(), Some("ann"));
 }
@@ -164,7 +164,7 @@ fn plain_needs_no_users_beside_another_mechanism() {
     let jaas = "sasl.jaas.config=ScramLoginModule required username=node password=hunter2;\n";
     let sasl = listener(&[jaas, "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512"]).unwrap();
     assert_eq!((sasl.mechanisms.len(), sasl.users.len()), (2, 0));
-    assert_refused(listener(&[jaas, "sasl.enabled.mechanisms=PLAIN"]), "has no users");
+    assert_rejected(listener(&[jaas, "sasl.enabled.mechanisms=PLAIN"]), "has no users");
 }
 
 #[test]
@@ -174,14 +174,14 @@ fn credentials_come_from_any_module_or_are_generated_for_a_single_node() {
             let jaas =
                 format!("sasl.jaas.config=PlainLoginModule required {plain}; ScramLoginModule required {scram};\n");
             let settings = settings(&[&jaas, "sasl.mechanism.inter.broker.protocol=", mechanism]).unwrap();
-            login(&settings, "OUT", traffic).map_err(|error| error.to_string())
+            auth(&settings, "OUT", traffic).map_err(|error| error.to_string())
         };
         let given = "username=node password=hunter2";
         for (plain, scram) in [(given, ""), ("", given)] {
             assert_eq!(own(plain, scram, NodeTraffic::SingleNode).unwrap().user_name().as_deref(), Some("node"));
         }
         assert!(is_generated(&own("", "", NodeTraffic::SingleNode).unwrap()));
-        assert_refused(own("", "", NodeTraffic::InterBroker), "no username");
-        assert_refused(own("username=node", "", NodeTraffic::SingleNode), "no password");
+        assert_rejected(own("", "", NodeTraffic::InterBroker), "no username");
+        assert_rejected(own("username=node", "", NodeTraffic::SingleNode), "no password");
     }
 }

@@ -8,16 +8,16 @@ use raftsman_settings::{Setting, Value};
 
 use crate::input::{JavaOptions, Settings};
 
-pub(super) trait LoginValues {
+pub(super) trait CredentialValues {
     /// The value that was set, else the default. It is never empty.
     fn text<T>(&self, setting: Setting<T>) -> Option<String>;
 
     fn java_options(&self) -> JavaOptions;
 
     fn get<T: Value>(&self, setting: Setting<T>) -> Result<Option<T>, String> {
-        let refused =
+        let rejected =
             |text: &str| format!("{setting}={text} is not allowed: expected {}", setting.key().kind.allowed());
-        self.text(setting).map(|text| setting.parse(&text).ok_or_else(|| refused(&text))).transpose()
+        self.text(setting).map(|text| setting.parse(&text).ok_or_else(|| rejected(&text))).transpose()
     }
 
     fn flag(&self, setting: Setting<bool>) -> Result<bool, String> {
@@ -41,11 +41,11 @@ pub(super) struct OfListener<'a> {
 impl OfListener<'_> {
     /// The name whose value is in force.
     pub fn key<T>(&self, setting: Setting<T>) -> Prefixed<T> {
-        setting.of_login(self.listener, self.mechanism.name(), |key| self.settings.is_given(key))
+        setting.of_authentication(self.listener, self.mechanism.name(), |key| self.settings.is_given(key))
     }
 }
 
-impl LoginValues for OfListener<'_> {
+impl CredentialValues for OfListener<'_> {
     fn java_options(&self) -> JavaOptions {
         self.settings.java_options().clone()
     }
@@ -58,7 +58,7 @@ impl LoginValues for OfListener<'_> {
 /// A client's properties, which have the names and defaults of a node's settings.
 pub(super) struct OfClient<'a>(pub &'a dyn Fn(&str) -> Option<String>);
 
-impl LoginValues for OfClient<'_> {
+impl CredentialValues for OfClient<'_> {
     fn java_options(&self) -> JavaOptions {
         JavaOptions::of_process()
     }

@@ -15,14 +15,14 @@ use raftsman_types::{ErrorCode, Uuid};
 use rand::Rng;
 
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, rejection};
 
 /// Kafka's limit for the ACLs that one request creates or deletes.
-const ACLS_MAX: usize = 10_000;
+const MAX_ACLS: usize = 10_000;
 /// The most text of these ACLs. An entry and a reply with it fit into a message between nodes.
-const TEXT_BYTES_MAX: usize = 3 << 20;
+const MAX_TEXT_BYTES: usize = 3 << 20;
 /// This also bounds the depth of the index of names.
-const NAME_BYTES_MAX: usize = 2048;
+const MAX_NAME_BYTES: usize = 2048;
 
 pub(super) fn create_acls(
     call: &Call<'_>,
@@ -31,7 +31,7 @@ pub(super) fn create_acls(
 ) -> Decision<CreateAclsResponse> {
     let text = |it: &AclCreation| it.resource_name.len() + it.principal.len() + it.host.len();
     let is_too_large =
-        request.creations.len() > ACLS_MAX || request.creations.iter().map(text).sum::<usize>() > TEXT_BYTES_MAX;
+        request.creations.len() > MAX_ACLS || request.creations.iter().map(text).sum::<usize>() > MAX_TEXT_BYTES;
     let admitted = admit(call, is_too_large);
     let mut draft = Draft::new(call.context.image);
     let results = request.creations.iter().map(|creation| {
@@ -54,11 +54,11 @@ pub(super) fn delete_acls(
     request: &DeleteAclsRequest,
     _rng: &mut impl Rng,
 ) -> Decision<DeleteAclsResponse> {
-    let admitted = admit(call, request.filters.len() > ACLS_MAX);
+    let admitted = admit(call, request.filters.len() > MAX_ACLS);
     let mut draft = Draft::new(call.context.image);
-    let mut room = Room { acls: ACLS_MAX, text_bytes: TEXT_BYTES_MAX };
+    let mut space = Capacity { acls: MAX_ACLS, text_bytes: MAX_TEXT_BYTES };
     let results = request.filters.iter().map(|filter| {
-        let found = admitted.clone().and_then(|()| matching(call.context.image, filter, &mut room));
+        let found = admitted.clone().and_then(|()| matching(call.context.image, filter, &mut space));
         for &(id, _) in found.iter().flatten() {
             if draft.image().acls.get(id).is_some() {
                 draft.push(MetadataRecord::DeleteAcl { id });
@@ -70,8 +70,8 @@ pub(super) fn delete_acls(
     });
     let filter_results = results.collect();
     if let Some((error_code, error_message)) = lockout(call, &draft) {
-        let refused = DeleteAclsFilterResult { error_code, error_message, matching_acls: Vec::new() };
-        let filter_results = vec![refused; request.filters.len()];
+        let rejected = DeleteAclsFilterResult { error_code, error_message, matching_acls: Vec::new() };
+        let filter_results = vec![rejected; request.filters.len()];
         return Decision::unchanged(DeleteAclsResponse { filter_results, ..Default::default() });
     }
     draft.finish(DeleteAclsResponse { filter_results, ..Default::default() })
@@ -80,11 +80,11 @@ pub(super) fn delete_acls(
 /// The checks that concern the whole request.
 fn admit(call: &Call<'_>, is_too_large: bool) -> Result<(), RequestError> {
     if !call.is_authorized(Operation::Alter, Resource::Cluster) {
-        Err(refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."))
+        Err(rejection(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."))
     } else if !call.context.authorizer.is_configured() {
-        Err(refusal(ErrorCode::SecurityDisabled, "No Authorizer is configured."))
+        Err(rejection(ErrorCode::SecurityDisabled, "No Authorizer is configured."))
     } else if is_too_large {
-        Err(refusal(ErrorCode::PolicyViolation, "Unable to perform excessively large batch operation."))
+        Err(rejection(ErrorCode::PolicyViolation, "Unable to perform excessively large batch operation."))
     } else {
         Ok(())
     }
@@ -96,8 +96,8 @@ fn lockout(call: &Call<'_>, draft: &Draft) -> Option<(i16, Option<Str>)> {
     const MESSAGE: &str = "Nodes do not authenticate and would be locked out. No DENY of ClusterAction may match them, and other ACLs \
          of the cluster need this one: kafka-acls --add --allow-principal User:ANONYMOUS --operation ClusterAction \
          --operation Describe --cluster";
-    let is_refused = call.context.authorizer.would_lock_out_nodes(call.context.image, draft.image());
-    is_refused.then(|| (ErrorCode::PolicyViolation.code(), Some(MESSAGE.into())))
+    let is_rejected = call.context.authorizer.would_lock_out_nodes(call.context.image, draft.image());
+    is_rejected.then(|| (ErrorCode::PolicyViolation.code(), Some(MESSAGE.into())))
 }
 
 fn code_and_message(error: Option<RequestError>) -> (i16, Option<Str>) {
@@ -105,7 +105,7 @@ fn code_and_message(error: Option<RequestError>) -> (i16, Option<Str>) {
 }
 
 fn invalid(message: impl Into<String>) -> RequestError {
-    refusal(ErrorCode::InvalidRequest, message)
+    rejection(ErrorCode::InvalidRequest, message)
 }
 
 pub(super) fn checked(creation: &AclCreation) -> Result<Acl, RequestError> {
@@ -131,8 +131,8 @@ pub(super) fn checked(creation: &AclCreation) -> Result<Acl, RequestError> {
         format!("The only valid name for the CLUSTER resource is {cluster}")
     } else if name.is_empty() {
         "Invalid empty resource name".to_owned()
-    } else if [name, principal, host].iter().any(|text| text.len() > NAME_BYTES_MAX) {
-        format!("An ACL's resource name, principal and host may each have {NAME_BYTES_MAX} bytes")
+    } else if [name, principal, host].iter().any(|text| text.len() > MAX_NAME_BYTES) {
+        format!("An ACL's resource name, principal and host may each have {MAX_NAME_BYTES} bytes")
     } else if !principal.contains(':') {
         format!(
             "Could not parse principal from `{principal}` (no colon is present separating the principal type from the \
@@ -155,7 +155,7 @@ fn create(draft: &mut Draft, acl: Acl, rng: &mut impl Rng) -> Result<(), Request
     let record = MetadataRecord::CreateAcl { id: new_id(draft.image(), rng), acl: Arc::new(acl) };
     let message = "ACLs need a newer format of the metadata. When all nodes are upgraded, run: kafka-features \
                    --bootstrap-server HOST:PORT upgrade --feature raftsman.metadata.version=1";
-    draft.image().check_writable(&record).map_err(|_| refusal(ErrorCode::UnsupportedVersion, message))?;
+    draft.image().check_writable(&record).map_err(|_| rejection(ErrorCode::UnsupportedVersion, message))?;
     draft.push(record);
     Ok(())
 }
@@ -173,7 +173,7 @@ pub(super) fn new_id(image: &MetadataImage, rng: &mut impl Rng) -> Uuid {
 
 /// What the further filters of a request may still match.
 #[derive(Clone, Copy)]
-struct Room {
+struct Capacity {
     acls: usize,
     text_bytes: usize,
 }
@@ -181,7 +181,7 @@ struct Room {
 fn matching<'a>(
     image: &'a MetadataImage,
     filter: &'a DeleteAclsFilter,
-    room: &mut Room,
+    space: &mut Capacity,
 ) -> Result<Vec<(Uuid, &'a Arc<Acl>)>, RequestError> {
     let filter = AclFilter {
         resource_type: filter.resource_type_filter,
@@ -193,12 +193,12 @@ fn matching<'a>(
         permission: filter.permission_type,
     };
     filter.check().map_err(invalid)?;
-    let found: Vec<_> = image.acls.matching(filter).take(room.acls + 1).collect();
+    let found: Vec<_> = image.acls.matching(filter).take(space.acls + 1).collect();
     let text_bytes = found.iter().map(|(_, acl)| acl.name.len() + acl.principal.len() + acl.host.len()).sum();
-    *room = match (room.acls.checked_sub(found.len()), room.text_bytes.checked_sub(text_bytes)) {
-        (Some(acls), Some(text_bytes)) => Room { acls, text_bytes },
+    *space = match (space.acls.checked_sub(found.len()), space.text_bytes.checked_sub(text_bytes)) {
+        (Some(acls), Some(text_bytes)) => Capacity { acls, text_bytes },
         (None, _) => {
-            return Err(invalid(format!("Cannot remove more than {ACLS_MAX} acls in a single delete operation.")));
+            return Err(invalid(format!("Cannot remove more than {MAX_ACLS} acls in a single delete operation.")));
         }
         (_, None) => return Err(invalid("These ACLs are too long for one request: use narrower filters.")),
     };

@@ -5,7 +5,7 @@ use raftsman_quota::Balance;
 use raftsman_types::ErrorCode;
 
 use super::call::Call;
-use crate::decide::context::{RequestError, refusal};
+use crate::decide::context::{RequestError, rejection};
 
 pub(super) struct Allowance {
     /// `None` if there is no limit.
@@ -13,7 +13,7 @@ pub(super) struct Allowance {
     /// Whether the request's version knows THROTTLING_QUOTA_EXCEEDED. Older ones are carried out in
     /// full, and then pause.
     is_strict: bool,
-    has_refused: bool,
+    has_rejected: bool,
 }
 
 impl Allowance {
@@ -21,22 +21,22 @@ impl Allowance {
     /// validates has no limit.
     pub fn new(call: &Call<'_>, strict_from: i16, validate_only: bool) -> Allowance {
         let balance = call.context.mutations.filter(|_| !validate_only);
-        Allowance { balance, is_strict: call.version >= strict_from, has_refused: false }
+        Allowance { balance, is_strict: call.version >= strict_from, has_rejected: false }
     }
 
     /// Admits the partitions of one topic, however many, unless the client is in debt.
     pub fn take(&mut self, partitions: usize) -> Result<(), RequestError> {
         let Some(balance) = &mut self.balance else { return Ok(()) };
         if self.is_strict && balance.tokens < 0.0 {
-            self.has_refused = true;
-            return Err(refusal(ErrorCode::ThrottlingQuotaExceeded, "The throttling quota has been exceeded."));
+            self.has_rejected = true;
+            return Err(rejection(ErrorCode::ThrottlingQuotaExceeded, "The throttling quota has been exceeded."));
         }
         balance.tokens -= partitions as f64;
         Ok(())
     }
 
     pub fn throttle_time_ms(&self) -> i32 {
-        let told = self.balance.filter(|_| self.has_refused || !self.is_strict);
+        let told = self.balance.filter(|_| self.has_rejected || !self.is_strict);
         told.map_or(0, |balance| i32::try_from(balance.pause().as_millis()).unwrap_or(i32::MAX))
     }
 }

@@ -10,7 +10,7 @@ use raftsman_types::ErrorCode;
 use rand::Rng;
 
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, rejection};
 
 pub(super) fn alter_client_quotas(
     call: &Call<'_>,
@@ -26,7 +26,9 @@ pub(super) fn alter_client_quotas(
     let mut entries = Vec::with_capacity(request.entries.len());
     for entry in &request.entries {
         let planned = match entity_of(entry) {
-            _ if !is_authorized => Err(refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.")),
+            _ if !is_authorized => {
+                Err(rejection(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."))
+            }
             Ok(entity) if times.get(&entity) > Some(&1) => Err(invalid(format!("Ignoring duplicate entity {entity}"))),
             Ok(entity) => plan(draft.image(), &entity, &entry.ops),
             Err(message) => Err(invalid(message)),
@@ -47,7 +49,7 @@ pub(super) fn alter_client_quotas(
 }
 
 fn invalid(message: String) -> RequestError {
-    refusal(ErrorCode::InvalidRequest, message)
+    rejection(ErrorCode::InvalidRequest, message)
 }
 
 fn entity_of(entry: &EntryData) -> Result<QuotaEntity, String> {
@@ -84,7 +86,7 @@ pub(super) fn plan(
 fn check_level(image: &MetadataImage, record: &MetadataRecord) -> Result<(), RequestError> {
     let message = "Quotas need a newer format of the metadata. When all nodes are upgraded, run: kafka-features \
                    --bootstrap-server HOST:PORT upgrade --feature raftsman.metadata.version=1";
-    image.check_writable(record).map_err(|_| refusal(ErrorCode::UnsupportedVersion, message))
+    image.check_writable(record).map_err(|_| rejection(ErrorCode::UnsupportedVersion, message))
 }
 
 fn checked(kind: QuotaKind, value: f64) -> Result<f64, String> {

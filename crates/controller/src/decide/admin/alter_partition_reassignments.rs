@@ -9,7 +9,7 @@ use raftsman_types::ErrorCode;
 use rand::Rng;
 
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{broker_ids, check_manual_assignment, check_not_cordoned};
 use crate::decide::partitions::election::change_between;
 use crate::decide::partitions::reassignment::{cancelled, completed, remaining, started};
@@ -23,12 +23,12 @@ pub(super) fn alter_partition_reassignments(
     // Java's client reports a denial only if the response lists every partition.
     let is_authorized = call.is_authorized(Operation::Alter, Resource::Cluster);
     let denial =
-        || (!is_authorized).then(|| refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."));
+        || (!is_authorized).then(|| rejection(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."));
     let mut draft = Draft::new(call.context.image);
     let mut responses = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let partitions = draft.as_one_entry(|draft| {
-            let answer = |wanted: &ReassignablePartition| {
+            let respond = |wanted: &ReassignablePartition| {
                 let error =
                     denial().or_else(|| alter(call, draft, &topic.name, wanted, allow_replication_factor_change).err());
                 ReassignablePartitionResponse {
@@ -37,7 +37,7 @@ pub(super) fn alter_partition_reassignments(
                     error_message: error.map(|error| error.message.into()),
                 }
             };
-            topic.partitions.iter().map(answer).collect()
+            topic.partitions.iter().map(respond).collect()
         });
         responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions });
     }
@@ -59,19 +59,19 @@ fn alter(
     may_change_factor: bool,
 ) -> Result<(), RequestError> {
     let (image, index) = (draft.image(), wanted.partition_index);
-    let unknown = |message| refusal(ErrorCode::UnknownTopicOrPartition, message);
+    let unknown = |message| rejection(ErrorCode::UnknownTopicOrPartition, message);
     let topic = image.topic_by_name(name).ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
     let before = topic.partition(index).ok_or_else(|| unknown(format!("Unable to find partition {name}:{index}.")))?;
     let may_lose = image.unclean_leader_election(name, call.context.settings.unclean_leader_election);
     let after = match &wanted.replicas {
         None if !before.is_moving() => {
-            return Err(refusal(ErrorCode::NoReassignmentInProgress, "No partition reassignment is in progress."));
+            return Err(rejection(ErrorCode::NoReassignmentInProgress, "No partition reassignment is in progress."));
         }
         None => cancelled(call.context, draft, (topic, index), before, may_lose).ok_or_else(|| {
             let message = format!(
                 "Unable to revert partition assignment for {name}:{index} because it would require an unclean leader election."
             );
-            refusal(ErrorCode::InvalidReplicaAssignment, message)
+            rejection(ErrorCode::InvalidReplicaAssignment, message)
         })?,
         Some(replicas) => {
             let target = broker_ids(replicas);
@@ -81,7 +81,7 @@ fn alter(
             let factor = remaining(before).len();
             if !may_change_factor && target.len() != factor {
                 let message = format!("The replication factor is changed from {factor} to {}", target.len());
-                return Err(refusal(ErrorCode::InvalidReplicationFactor, message));
+                return Err(rejection(ErrorCode::InvalidReplicationFactor, message));
             }
             completed(call.context, draft, (topic, index), started(image, topic, before, &target))
         }

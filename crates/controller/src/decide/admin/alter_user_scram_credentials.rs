@@ -15,7 +15,7 @@ use raftsman_types::{ErrorCode, ScramMechanism};
 use rand::Rng;
 
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, rejection};
 
 /// The longest name and the longest salt. Both have to fit into the messages of a login.
 const MAX_BYTES: usize = 1024;
@@ -36,12 +36,12 @@ pub(super) fn alter_user_scram_credentials(
         let of_user = changes.entry(user.clone()).or_insert(Ok(BTreeMap::new()));
         let Ok(records) = of_user else { return };
         let change = match records.contains_key(&mechanism) {
-            true => Err(refusal(
+            true => Err(rejection(
                 ErrorCode::DuplicateResource,
                 "A user credential cannot be altered twice in the same request",
             )),
             false if is_authorized => change(),
-            false => Err(refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.")),
+            false => Err(rejection(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.")),
         };
         match change {
             Ok(record) => drop(records.insert(mechanism, record)),
@@ -69,13 +69,13 @@ pub(super) fn alter_user_scram_credentials(
 fn delete(image: &MetadataImage, deletion: &ScramCredentialDeletion) -> Change {
     let key = key(&deletion.name, deletion.mechanism)?;
     if !image.scram_users.contains_key(&key) {
-        return Err(refusal(ErrorCode::ResourceNotFound, "Attempt to delete a user credential that does not exist"));
+        return Err(rejection(ErrorCode::ResourceNotFound, "Attempt to delete a user credential that does not exist"));
     }
     Ok(MetadataRecord::SetScramCredential { user: key.0, mechanism: key.1, credential: None })
 }
 
 fn upsert(image: &MetadataImage, upsertion: &ScramCredentialUpsertion) -> Change {
-    let unacceptable = |message: &str| Err(refusal(ErrorCode::UnacceptableCredential, message));
+    let unacceptable = |message: &str| Err(rejection(ErrorCode::UnacceptableCredential, message));
     let (user, mechanism) = key(&upsertion.name, upsertion.mechanism)?;
     let iterations = u32::try_from(upsertion.iterations).unwrap_or(0);
     if iterations < *SCRAM_ITERATIONS.start() {
@@ -94,15 +94,15 @@ fn upsert(image: &MetadataImage, upsertion: &ScramCredentialUpsertion) -> Change
             "SCRAM users need {RAFTSMAN_METADATA_VERSION}=1. Upgrade all nodes, then run: kafka-features upgrade \
              --feature {RAFTSMAN_METADATA_VERSION}=1"
         );
-        return Err(refusal(ErrorCode::UnsupportedVersion, message));
+        return Err(rejection(ErrorCode::UnsupportedVersion, message));
     }
     Ok(record)
 }
 
 fn key(user: &Str, mechanism: i8) -> Result<(Arc<str>, ScramMechanism), RequestError> {
     if user.is_empty() {
-        return Err(refusal(ErrorCode::UnacceptableCredential, "Username must not be empty"));
+        return Err(rejection(ErrorCode::UnacceptableCredential, "Username must not be empty"));
     }
-    let unknown = || refusal(ErrorCode::UnsupportedSaslMechanism, "Unknown SCRAM mechanism");
+    let unknown = || rejection(ErrorCode::UnsupportedSaslMechanism, "Unknown SCRAM mechanism");
     Ok((user.into(), ScramMechanism::from_code(mechanism).ok_or_else(unknown)?))
 }

@@ -10,7 +10,7 @@ pub(super) struct Call<'a> {
     pub(super) caller: &'a Caller,
     pub(super) version: i16,
     /// The rights that the API's line in the table states.
-    pub(super) rights: &'static [Right],
+    pub(super) permissions: &'static [Right],
 }
 
 impl Call<'_> {
@@ -39,6 +39,6 @@ impl Call<'_> {
 
     fn assert_stated(&self, operation: Operation, resource: Resource<'_>) {
         let right = (operation, resource.resource_type());
-        debug_assert!(self.rights.contains(&right), "the API's line does not state {right:?}");
+        debug_assert!(self.permissions.contains(&right), "the API's line does not state {right:?}");
     }
 }

@@ -18,7 +18,7 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use super::call::Call;
 use super::thread_counts::check_thread_count;
 use crate::decide::brokers::fencing::elect_leaderless;
-use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, check_not_mirrored, refusal};
+use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, check_not_mirrored, rejection};
 use crate::decide::partitions::election::{change_between, partitions_of, partitions_where};
 
 const MAX_VALUE_BYTES: usize = 32 * 1024;
@@ -84,7 +84,7 @@ pub(super) fn alter(
     for (alteration, resource) in alterations.iter().zip(resources) {
         let is_repeated = times.get(&(alteration.resource_type, alteration.name)).is_some_and(|times| *times > 1);
         let planned = resource.and_then(|resource| match is_repeated {
-            true => Err(refusal(ErrorCode::InvalidRequest, "Each resource must appear at most once.")),
+            true => Err(rejection(ErrorCode::InvalidRequest, "Each resource must appear at most once.")),
             false => Ok((plan(call.context, draft.image(), &resource, alteration)?, resource)),
         });
         outcomes.push(match planned {
@@ -104,7 +104,7 @@ pub(super) fn alter(
 
 /// Checks whether the client may change settings of the resource.
 fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigResource, RequestError> {
-    let invalid = |message: String| Err(refusal(ErrorCode::InvalidRequest, message));
+    let invalid = |message: String| Err(rejection(ErrorCode::InvalidRequest, message));
     let name = alteration.name;
     let resource_type = ConfigResourceType::from_code(alteration.resource_type);
     let resource = match resource_type {
@@ -115,7 +115,7 @@ fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigRes
         None => return invalid(format!("Unknown resource type {}.", alteration.resource_type)),
     };
     if !call.is_authorized(Operation::AlterConfigs, resource) {
-        return Err(refusal(resource.refusal(), resource.refusal_message()));
+        return Err(rejection(resource.rejection(), resource.rejection_message()));
     }
     Ok(match resource {
         Resource::Topic(name) => ConfigResource::topic(name),
@@ -128,7 +128,7 @@ fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigRes
 /// but which Kafka accepts because they may belong to a plugin, and those that this version does
 /// not use yet.
 fn warn_of_ineffective<'a>(call: &Call<'_>, alterations: impl Iterator<Item = &'a Alteration<'a>>) {
-    const MOST_NAMED: usize = 5;
+    const MAX_NAMED: usize = 5;
     let of_brokers = alterations.filter(|a| a.resource_type == ConfigResourceType::Broker.code());
     let is_taken = |key, value| DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster).is_ok();
     let changes = of_brokers.flat_map(|a| &a.changes);
@@ -142,7 +142,7 @@ fn warn_of_ineffective<'a>(call: &Call<'_>, alterations: impl Iterator<Item = &'
             None => format!("{name:?} (unknown)"),
         }),
     });
-    let named: Vec<String> = ineffective.take(MOST_NAMED).collect();
+    let named: Vec<String> = ineffective.take(MAX_NAMED).collect();
     if !named.is_empty() {
         tracing::warn!(client = %call.caller.host(), "altered broker settings without effect: {}", named.join(", "));
     }
@@ -154,13 +154,13 @@ pub(super) fn check_size<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>)
     for (key, value) in settings {
         if value.len() > MAX_VALUE_BYTES {
             let message = format!("The value of {key} has {} bytes: the maximum is {MAX_VALUE_BYTES}.", value.len());
-            return Err(refusal(ErrorCode::InvalidConfig, message));
+            return Err(rejection(ErrorCode::InvalidConfig, message));
         }
         bytes += key.len() + value.len();
     }
     if bytes > MAX_RESOURCE_BYTES {
         let message = format!("The settings have {bytes} bytes: the maximum for one resource is {MAX_RESOURCE_BYTES}.");
-        return Err(refusal(ErrorCode::InvalidConfig, message));
+        return Err(rejection(ErrorCode::InvalidConfig, message));
     }
     Ok(())
 }
@@ -240,7 +240,7 @@ pub(super) fn check_tiering(
         }
         _ => return Ok(()),
     };
-    Err(refusal(ErrorCode::InvalidConfig, message))
+    Err(rejection(ErrorCode::InvalidConfig, message))
 }
 
 /// Kafka's error code for a refused setting. Brokers check their own settings and answer
@@ -251,39 +251,39 @@ fn invalid(resource: &ConfigResource, error: &InvalidConfig) -> RequestError {
         ConfigResourceType::Broker if !by_controller => ErrorCode::InvalidRequest,
         _ => ErrorCode::InvalidConfig,
     };
-    refusal(code, error.to_string())
+    rejection(code, error.to_string())
 }
 
 fn check_resource(image: &MetadataImage, resource: &ConfigResource) -> Result<(), RequestError> {
     match resource.resource_type {
         ConfigResourceType::Topic if resource.name.is_empty() => {
-            Err(refusal(ErrorCode::InvalidRequest, "Default topic resources are not allowed."))
+            Err(rejection(ErrorCode::InvalidRequest, "Default topic resources are not allowed."))
         }
         ConfigResourceType::Topic if image.topic_by_name(&resource.name).is_none() => {
             let message = format!("The topic '{}' does not exist.", resource.name);
-            Err(refusal(ErrorCode::UnknownTopicOrPartition, message))
+            Err(rejection(ErrorCode::UnknownTopicOrPartition, message))
         }
         ConfigResourceType::Broker if !resource.name.is_empty() => {
             let Ok(id) = resource.name.parse::<i32>() else {
                 let message = format!("Broker resource name '{}' is not a node.id.", resource.name);
-                return Err(refusal(ErrorCode::InvalidRequest, message));
+                return Err(rejection(ErrorCode::InvalidRequest, message));
             };
             let is_controller = image.controllers.contains_key(&BrokerId(id))
                 || image.controller.is_some_and(|(controller, _)| controller == BrokerId(id));
             if image.broker(BrokerId(id)).is_none() && !is_controller {
                 let message = format!("No broker with id {id} found.");
-                return Err(refusal(ErrorCode::BrokerIdNotRegistered, message));
+                return Err(rejection(ErrorCode::BrokerIdNotRegistered, message));
             }
             Ok(())
         }
         ConfigResourceType::Group if resource.name.is_empty() => {
-            Err(refusal(ErrorCode::InvalidRequest, "Default group resources are not allowed."))
+            Err(rejection(ErrorCode::InvalidRequest, "Default group resources are not allowed."))
         }
         ConfigResourceType::ClientMetrics if resource.name.is_empty() => {
-            Err(refusal(ErrorCode::InvalidRequest, "Subscription name can't be empty"))
+            Err(rejection(ErrorCode::InvalidRequest, "Subscription name can't be empty"))
         }
         ConfigResourceType::BrokerLogger => {
-            Err(refusal(ErrorCode::InvalidRequest, "Log levels are altered on their broker."))
+            Err(rejection(ErrorCode::InvalidRequest, "Log levels are altered on their broker."))
         }
         _ => Ok(()),
     }
@@ -293,7 +293,7 @@ fn check_duplicates(changes: &[Change<'_>]) -> Result<(), RequestError> {
     let mut keys: Vec<&str> = changes.iter().map(|change| change.key).collect();
     keys.sort_unstable();
     match keys.windows(2).any(|pair| pair[0] == pair[1]) {
-        true => Err(refusal(ErrorCode::InvalidRequest, "Error due to duplicate config keys")),
+        true => Err(rejection(ErrorCode::InvalidRequest, "Error due to duplicate config keys")),
         false => Ok(()),
     }
 }
@@ -320,7 +320,7 @@ fn apply(
 ) -> Result<(), RequestError> {
     let key = change.key;
     let Some(kind) = change.kind else {
-        return Err(refusal(ErrorCode::InvalidRequest, format!("Unknown operation on the setting {key}.")));
+        return Err(rejection(ErrorCode::InvalidRequest, format!("Unknown operation on the setting {key}.")));
     };
     // A setting that does not exist can be removed without an error.
     if kind == ChangeKind::Delete {
@@ -328,7 +328,7 @@ fn apply(
         return Ok(());
     }
     let Some(value) = change.value else {
-        return Err(refusal(ErrorCode::InvalidRequest, format!("Null value not supported for : {key}")));
+        return Err(rejection(ErrorCode::InvalidRequest, format!("Null value not supported for : {key}")));
     };
     let value: Arc<str> = match kind {
         ChangeKind::Append | ChangeKind::Subtract => {
@@ -355,7 +355,7 @@ fn list_setting(resource: &ConfigResource, key: &str, kind: ChangeKind) -> Resul
     known.filter(|known| known.kind.is_list()).ok_or_else(|| {
         let verb = if kind == ChangeKind::Append { "APPEND" } else { "SUBTRACT" };
         let message = format!("Can't {verb} to key {key} because its type is not LIST.");
-        refusal(ErrorCode::InvalidConfig, message)
+        rejection(ErrorCode::InvalidConfig, message)
     })
 }
 
@@ -476,5 +476,5 @@ fn check_retention_unit(
     let conflict = image.retention_conflict(broker, file).filter(|conflict| is_changed(&conflict.coarser.name));
     let Some(RetentionConflict { coarser: new, finer }) = conflict else { return Ok(()) };
     let message = format!("{} cannot override {}={}: set log.retention.ms instead", new.name, finer.name, finer.value);
-    Err(refusal(ErrorCode::InvalidRequest, message))
+    Err(rejection(ErrorCode::InvalidRequest, message))
 }

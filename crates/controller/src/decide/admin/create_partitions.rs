@@ -13,7 +13,7 @@ use rand::Rng;
 
 use super::allowance::Allowance;
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, check_not_mirrored, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, check_not_mirrored, rejection};
 use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
 };
@@ -33,16 +33,16 @@ pub(super) fn create_partitions(
         *times.entry(&topic.name).or_default() += 1;
     }
     let mut draft = Draft::new(call.context.image);
-    let mut room = MAX_PARTITIONS_PER_REQUEST;
+    let mut space = MAX_PARTITIONS_PER_REQUEST;
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut results = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let planned = if !call.is_authorized(Operation::Alter, Resource::Topic(&topic.name)) {
-            Err(refusal(ErrorCode::TopicAuthorizationFailed, "Authorization failed."))
+            Err(rejection(ErrorCode::TopicAuthorizationFailed, "Authorization failed."))
         } else if times.get(&topic.name).is_some_and(|times| *times > 1) {
-            Err(refusal(ErrorCode::InvalidRequest, "Duplicate topic in request."))
+            Err(rejection(ErrorCode::InvalidRequest, "Duplicate topic in request."))
         } else {
-            check_not_mirrored(draft.image(), &topic.name).and_then(|()| plan(draft.image(), topic, &mut room, rng))
+            check_not_mirrored(draft.image(), &topic.name).and_then(|()| plan(draft.image(), topic, &mut space, rng))
         };
         let (code, message) = match planned.and_then(|plan| allowance.take(plan.1.len()).map(|()| plan)) {
             Ok((known, added)) => {
@@ -70,35 +70,35 @@ type Plan = (Arc<TopicImage>, Vec<Vec<BrokerId>>);
 pub(super) fn plan(
     image: &MetadataImage,
     topic: &CreatePartitionsTopic,
-    room: &mut usize,
+    space: &mut usize,
     rng: &mut impl Rng,
 ) -> Result<Plan, RequestError> {
     let known = image.topic_by_name(&topic.name).ok_or_else(|| {
-        refusal(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.")
+        rejection(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.")
     })?;
     let present = known.partitions.len() as i32;
     if topic.count == present {
         let message = format!("Topic already has {present} partition(s).");
-        return Err(refusal(ErrorCode::InvalidPartitions, message));
+        return Err(rejection(ErrorCode::InvalidPartitions, message));
     }
     if topic.count < present {
         let message = format!(
             "The topic {} currently has {present} partition(s); {} would not be an increase.",
             topic.name, topic.count
         );
-        return Err(refusal(ErrorCode::InvalidPartitions, message));
+        return Err(rejection(ErrorCode::InvalidPartitions, message));
     }
     let added = (topic.count - present) as usize;
     // During a reassignment, the target replicas count.
     let replication_factor = known.partitions.values().next().map_or(1, |partition| remaining(partition).len());
-    check_limits(added, replication_factor, *room)?;
+    check_limits(added, replication_factor, *space)?;
     let Some(assignments) = &topic.assignments else {
         let mut placement = Placement::new(image);
         if let Some(problem) = placement.problem(replication_factor) {
-            return Err(refusal(ErrorCode::InvalidReplicationFactor, problem));
+            return Err(rejection(ErrorCode::InvalidReplicationFactor, problem));
         }
         known.partitions.values().for_each(|partition| placement.count(&partition.replicas));
-        *room -= added;
+        *space -= added;
         return Ok((known.clone(), (0..added).map(|_| placement.place(replication_factor, rng)).collect()));
     };
     if assignments.len() != added {
@@ -106,13 +106,13 @@ pub(super) fn plan(
             "Attempted to add {added} additional partition(s), but only {} assignment(s) were specified.",
             assignments.len()
         );
-        return Err(refusal(ErrorCode::InvalidReplicaAssignment, message));
+        return Err(rejection(ErrorCode::InvalidReplicaAssignment, message));
     }
     let replicas: Vec<Vec<BrokerId>> = assignments.iter().map(|given| broker_ids(&given.broker_ids)).collect();
     for (partition, replicas) in (present..).zip(&replicas) {
         check_manual_assignment(image, partition, replicas, Some(replication_factor))?;
         check_not_cordoned(image, replicas)?;
     }
-    *room -= added;
+    *space -= added;
     Ok((known.clone(), replicas))
 }

@@ -17,7 +17,7 @@ use super::allowance::Allowance;
 use super::call::Call;
 use super::configs::{check_size, check_tiering};
 use super::topic_sources;
-use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
 };
@@ -45,7 +45,7 @@ pub(super) fn create_topics(
         *times.entry(&topic.name).or_default() += 1;
     }
     let mut draft = Draft::new(call.context.image);
-    let mut room = MAX_PARTITIONS_PER_REQUEST;
+    let mut space = MAX_PARTITIONS_PER_REQUEST;
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
@@ -54,18 +54,18 @@ pub(super) fn create_topics(
             (Operation::Create, Resource::Topic(&topic.name)),
         );
         let source = if !may {
-            Err(refusal(ErrorCode::TopicAuthorizationFailed, "Authorization failed."))
+            Err(rejection(ErrorCode::TopicAuthorizationFailed, "Authorization failed."))
         } else if times.get(&topic.name).is_some_and(|times| *times > 1) {
-            Err(refusal(ErrorCode::InvalidRequest, "Duplicate topic name."))
+            Err(rejection(ErrorCode::InvalidRequest, "Duplicate topic name."))
         } else {
             topic_sources::source_of(topic)
         };
         let created = source.and_then(|source| {
             if let Some(source) = source {
-                let id = topic_sources::create(call, &mut draft, (topic, &source), (&mut room, &mut allowance), rng)?;
+                let id = topic_sources::create(call, &mut draft, (topic, &source), (&mut space, &mut allowance), rng)?;
                 return Ok(result(call, draft.image(), topic, id, None));
             }
-            let plan = plan(call.context, draft.image(), topic, &mut room, rng)?;
+            let plan = plan(call.context, draft.image(), topic, &mut space, rng)?;
             allowance.take(plan.replicas.len())?;
             Ok(draft.as_one_entry(|draft| carry_out(call, draft, topic, plan, rng)))
         });
@@ -173,18 +173,18 @@ pub(super) fn plan(
     context: &DecisionContext<'_>,
     image: &MetadataImage,
     topic: &CreatableTopic,
-    room: &mut usize,
+    space: &mut usize,
     rng: &mut impl Rng,
 ) -> Result<Plan, RequestError> {
     check_name(image, &topic.name)?;
     check_case(context, image, &topic.name)?;
     let configs = check_configs(context, image, topic)?;
     let replicas = if topic.assignments.is_empty() {
-        place(context, image, topic, *room, rng)?
+        place(context, image, topic, *space, rng)?
     } else {
-        manual_assignment(image, topic, *room)?
+        manual_assignment(image, topic, *space)?
     };
-    *room -= replicas.len();
+    *space -= replicas.len();
     let replication_factor = replicas.first().map_or(0, Vec::len);
     let warning = configs
         .get(topic::MIN_INSYNC_REPLICAS.name())
@@ -201,15 +201,15 @@ pub(super) fn plan(
 pub(super) fn check_name(image: &MetadataImage, name: &str) -> Result<(), RequestError> {
     if name == "__cluster_metadata" {
         let message = "Creation of internal topic __cluster_metadata is prohibited.";
-        return Err(refusal(ErrorCode::InvalidRequest, message));
+        return Err(rejection(ErrorCode::InvalidRequest, message));
     }
-    validate_topic_name(name).map_err(|reason| refusal(ErrorCode::InvalidTopicException, reason.to_string()))?;
+    validate_topic_name(name).map_err(|reason| rejection(ErrorCode::InvalidTopicException, reason.to_string()))?;
     if image.topic_ids.contains_key(name) {
-        return Err(refusal(ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists.")));
+        return Err(rejection(ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists.")));
     }
     if let Some(other) = colliding_name(image, name) {
         let message = format!("Topic '{name}' collides with existing topic: {other}");
-        return Err(refusal(ErrorCode::InvalidTopicException, message));
+        return Err(rejection(ErrorCode::InvalidTopicException, message));
     }
     Ok(())
 }
@@ -228,7 +228,7 @@ pub(super) fn check_case(context: &DecisionContext<'_>, image: &MetadataImage, n
         "Topic '{name}' collides with topic '{other}', because the log directories are on a case-insensitive file \
          system. Choose another name, or use a case-sensitive volume."
     );
-    Err(refusal(ErrorCode::InvalidTopicException, message))
+    Err(rejection(ErrorCode::InvalidTopicException, message))
 }
 
 /// A topic whose name differs from this one only in dots and underscores. Both would have the same
@@ -252,7 +252,7 @@ fn check_configs(
     image: &MetadataImage,
     topic: &CreatableTopic,
 ) -> Result<Settings, RequestError> {
-    let invalid = |message: String| refusal(ErrorCode::InvalidConfig, message);
+    let invalid = |message: String| rejection(ErrorCode::InvalidConfig, message);
     let mut configs = Settings::new();
     for config in topic.configs.iter().filter(|config| !TopicSource::is_key(&config.name)) {
         let key = &*config.name;
@@ -261,7 +261,7 @@ fn check_configs(
         };
         TopicConfig::validate(key, value).map_err(|error| invalid(error.to_string()))?;
         if configs.insert(key.into(), retention::normalized(key, value).into()).is_some() {
-            return Err(refusal(ErrorCode::InvalidRequest, format!("Error due to duplicate config keys: {key}")));
+            return Err(rejection(ErrorCode::InvalidRequest, format!("Error due to duplicate config keys: {key}")));
         }
     }
     // As in Kafka, settings of the cluster do not cause a topic without its own settings to be
@@ -278,14 +278,14 @@ fn place(
     context: &DecisionContext<'_>,
     image: &MetadataImage,
     topic: &CreatableTopic,
-    room: usize,
+    space: usize,
     rng: &mut impl Rng,
 ) -> Result<Vec<Vec<BrokerId>>, RequestError> {
     let partition_count = match topic.num_partitions {
         -1 => context.settings.num_partitions.max(1),
         count if count < 1 => {
             let message = "Number of partitions was set to an invalid non-positive value.";
-            return Err(refusal(ErrorCode::InvalidPartitions, message));
+            return Err(rejection(ErrorCode::InvalidPartitions, message));
         }
         count => count,
     };
@@ -293,33 +293,33 @@ fn place(
         -1 => context.settings.default_replication_factor.max(1),
         factor if factor < 1 => {
             let message = "Replication factor must be larger than 0, or -1 to use the default value.";
-            return Err(refusal(ErrorCode::InvalidReplicationFactor, message));
+            return Err(rejection(ErrorCode::InvalidReplicationFactor, message));
         }
         factor => i32::from(factor),
     };
     let mut placement = Placement::new(image);
     if let Some(problem) = placement.problem(replication_factor as usize) {
-        return Err(refusal(ErrorCode::InvalidReplicationFactor, problem));
+        return Err(rejection(ErrorCode::InvalidReplicationFactor, problem));
     }
-    check_limits(partition_count as usize, replication_factor as usize, room)?;
+    check_limits(partition_count as usize, replication_factor as usize, space)?;
     Ok((0..partition_count).map(|_| placement.place(replication_factor as usize, rng)).collect())
 }
 
 fn manual_assignment(
     image: &MetadataImage,
     topic: &CreatableTopic,
-    room: usize,
+    space: usize,
 ) -> Result<Vec<Vec<BrokerId>>, RequestError> {
     if topic.replication_factor != -1 {
         let message = "A manual partition assignment was specified, but replication factor was not set to -1.";
-        return Err(refusal(ErrorCode::InvalidRequest, message));
+        return Err(rejection(ErrorCode::InvalidRequest, message));
     }
     if topic.num_partitions != -1 {
         let message = "A manual partition assignment was specified, but numPartitions was not set to -1.";
-        return Err(refusal(ErrorCode::InvalidRequest, message));
+        return Err(rejection(ErrorCode::InvalidRequest, message));
     }
-    check_limits(topic.assignments.len(), topic.assignments.first().map_or(0, |first| first.broker_ids.len()), room)?;
-    let invalid = |message: String| refusal(ErrorCode::InvalidReplicaAssignment, message);
+    check_limits(topic.assignments.len(), topic.assignments.first().map_or(0, |first| first.broker_ids.len()), space)?;
+    let invalid = |message: String| rejection(ErrorCode::InvalidReplicaAssignment, message);
     let mut by_partition = BTreeMap::new();
     let mut replication_factor = None;
     for assignment in &topic.assignments {

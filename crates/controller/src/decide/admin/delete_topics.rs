@@ -13,7 +13,7 @@ use rand::Rng;
 
 use super::allowance::Allowance;
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, check_not_mirrored, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, check_not_mirrored, rejection};
 use crate::decide::partitions::deleted;
 
 /// From this version on requests may name topics by id, and names in the response may be null
@@ -64,15 +64,15 @@ pub(super) fn delete_topics(
 }
 
 fn duplicate() -> RequestError {
-    refusal(ErrorCode::InvalidRequest, "Duplicate topic in the request.")
+    rejection(ErrorCode::InvalidRequest, "Duplicate topic in the request.")
 }
 
 fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicImage>, RequestError> {
-    let invalid = |message: &str| Err(refusal(ErrorCode::InvalidRequest, message));
+    let invalid = |message: &str| Err(rejection(ErrorCode::InvalidRequest, message));
     if !call.context.settings.delete_topic {
         let is_known = call.version >= DELETION_DISABLED_FROM;
         let code = if is_known { ErrorCode::TopicDeletionDisabled } else { ErrorCode::InvalidRequest };
-        return Err(refusal(code, "Topic deletion is disabled: set delete.topic.enable=true on the controllers."));
+        return Err(rejection(code, "Topic deletion is disabled: set delete.topic.enable=true on the controllers."));
     }
     match (&topic.name, topic.topic_id.is_zero()) {
         (Some(_), false) => return invalid("A topic is named by name or by id, not by both."),
@@ -87,12 +87,12 @@ fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicIm
         (None, _) => may(call, Operation::Delete, name),
     };
     if !name.is_none_or(is_allowed) {
-        return Err(refusal(ErrorCode::TopicAuthorizationFailed, Resource::Topic("").refusal_message()));
+        return Err(rejection(ErrorCode::TopicAuthorizationFailed, Resource::Topic("").rejection_message()));
     }
     check_not_mirrored(call.context.image, name.unwrap_or_default())?;
     found.ok_or_else(|| match &topic.name {
-        Some(_) => refusal(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition."),
-        None => refusal(ErrorCode::UnknownTopicId, "This server does not host this topic ID."),
+        Some(_) => rejection(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition."),
+        None => rejection(ErrorCode::UnknownTopicId, "This server does not host this topic ID."),
     })
 }
 

@@ -32,12 +32,12 @@ pub(super) fn elect_leaders(
     _rng: &mut impl Rng,
 ) -> Decision<ElectLeadersResponse> {
     if !call.is_authorized(Operation::Alter, Resource::Cluster) {
-        return refused(call, request, ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.");
+        return rejected(call, request, ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.");
     }
     let election_type = match request.election_type {
         0 => ElectionType::Preferred,
         1 => ElectionType::Unclean,
-        other => return refused(call, request, ErrorCode::InvalidRequest, &format!("Unknown election type {other}")),
+        other => return rejected(call, request, ErrorCode::InvalidRequest, &format!("Unknown election type {other}")),
     };
     let mut draft = Draft::new(call.context.image);
     let results = match &request.topic_partitions {
@@ -129,7 +129,7 @@ fn elect(
 }
 
 /// Sets the same error for the whole request and for each named partition.
-fn refused(
+fn rejected(
     call: &Call<'_>,
     request: &ElectLeadersRequest,
     code: ErrorCode,

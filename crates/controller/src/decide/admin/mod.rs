@@ -94,7 +94,7 @@ macro_rules! apis {
                 }
             }
 
-            fn rights(&self) -> &'static [Right] {
+            fn permissions(&self) -> &'static [Right] {
                 match self {
                     $(KafkaRequest::$api(_) => &[$((Operation::$operation, ResourceType::$resource)),*],)*
                 }
@@ -162,7 +162,7 @@ pub(super) fn decide(
     if forwarded.sender.broker != BrokerId::NONE {
         check_sender(context.image, forwarded.sender)?;
     }
-    let rights = forwarded.request.rights();
-    let call = Call { context, caller: &forwarded.caller, version: forwarded.version, rights };
+    let permissions = forwarded.request.permissions();
+    let call = Call { context, caller: &forwarded.caller, version: forwarded.version, permissions };
     Ok(decide_one(&call, &forwarded.request, rng))
 }

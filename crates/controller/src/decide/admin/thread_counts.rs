@@ -5,7 +5,7 @@ use raftsman_metadata::{ConfigResource, ConfigSource, MetadataImage, StaticSetti
 use raftsman_settings::{Setting, node};
 use raftsman_types::{BrokerId, ErrorCode};
 
-use crate::decide::context::{RequestError, refusal};
+use crate::decide::context::{RequestError, rejection};
 
 const SETTINGS: [Setting<i32>; 5] = [
     node::BACKGROUND_THREADS,
@@ -34,7 +34,7 @@ pub(super) fn check_thread_count(
         value.trim().parse().ok().filter(|wanted| !is_free(wanted)).and_then(|wanted| problem(present, wanted));
     problem.map_or(Ok(()), |problem| {
         let message = format!("Dynamic thread count update validation failed for {key}={value}: {problem}");
-        Err(refusal(ErrorCode::InvalidRequest, message))
+        Err(rejection(ErrorCode::InvalidRequest, message))
     })
 }
 
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn threads_are_halved_or_doubled_at_most() {
+    fn threads_are_halved_or_duplicated_at_most() {
         for (present, wanted, is_allowed) in
             [(8, 4, true), (8, 3, false), (8, 16, true), (8, 17, false), (1, 2, true), (1, 0, false), (0, 2, true)]
         {

@@ -16,12 +16,12 @@ use super::call::Call;
 use super::configs::check_tiering;
 use super::create_topics::{Plan, add_topic, check_case, check_name, plan};
 use crate::decide::brokers::producer_ids::raise_to;
-use crate::decide::context::{Draft, RequestError, refusal};
+use crate::decide::context::{Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{check_limits, first_state};
 use crate::decide::partitions::deleted;
 
 /// Leaves room for a billion elections.
-const FIRST_LEADER_EPOCH_MAX: i32 = 1 << 30;
+const MAX_FIRST_LEADER_EPOCH: i32 = 1 << 30;
 
 /// The source that a topic of a request names, if any.
 pub(super) fn source_of(topic: &CreatableTopic) -> Result<Option<TopicSource>, RequestError> {
@@ -35,7 +35,7 @@ pub(super) fn create(
     call: &Call<'_>,
     draft: &mut Draft,
     (topic, source): (&CreatableTopic, &TopicSource),
-    (room, allowance): (&mut usize, &mut Allowance),
+    (space, allowance): (&mut usize, &mut Allowance),
     rng: &mut impl Rng,
 ) -> Result<TopicId, RequestError> {
     if !features::has_remote_logs(draft.image()) {
@@ -49,7 +49,7 @@ pub(super) fn create(
         TopicSource::Deleted(topic_id) => *topic_id,
         TopicSource::Backup(_) if !call.is_authorized(Operation::Alter, Resource::Cluster) => {
             let message = "Restoring a topic from a backup requires the Alter permission on the cluster.";
-            return Err(refusal(ErrorCode::ClusterAuthorizationFailed, message));
+            return Err(rejection(ErrorCode::ClusterAuthorizationFailed, message));
         }
         TopicSource::Backup(restored) => restored.topic_id,
     };
@@ -57,9 +57,9 @@ pub(super) fn create(
         return Ok(topic_id);
     }
     match source {
-        TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, (room, allowance))?,
+        TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, (space, allowance))?,
         TopicSource::Backup(restored) => {
-            let plan = plan(call.context, draft.image(), topic, room, rng)?;
+            let plan = plan(call.context, draft.image(), topic, space, rng)?;
             check_restored(draft.image(), restored, &plan)?;
             allowance.take(plan.replicas.len())?;
             raise_to(draft, restored.next_producer_id)?;
@@ -70,7 +70,7 @@ pub(super) fn create(
 }
 
 fn invalid(message: impl Into<String>) -> RequestError {
-    refusal(ErrorCode::InvalidRequest, message)
+    rejection(ErrorCode::InvalidRequest, message)
 }
 
 fn undelete(
@@ -78,12 +78,12 @@ fn undelete(
     draft: &mut Draft,
     name: &str,
     topic_id: TopicId,
-    (room, allowance): (&mut usize, &mut Allowance),
+    (space, allowance): (&mut usize, &mut Allowance),
 ) -> Result<(), RequestError> {
     let Some(kept) = draft.image().deleted_topics.get(&topic_id).cloned() else {
         let message =
             format!("No deleted topic with the id {topic_id} can be undeleted: its retention period may have expired.");
-        return Err(refusal(ErrorCode::UnknownTopicId, message));
+        return Err(rejection(ErrorCode::UnknownTopicId, message));
     };
     let old = Resource::Topic(&kept.topic.name);
     // Under another name, the records are subject to other ACLs.
@@ -91,14 +91,14 @@ fn undelete(
         && (name == &*kept.topic.name || call.is_authorized(Operation::Read, old));
     if !may {
         let message = "Undeleting a topic requires the Delete permission on it, and also Read if it gets another name.";
-        return Err(refusal(ErrorCode::TopicAuthorizationFailed, message));
+        return Err(rejection(ErrorCode::TopicAuthorizationFailed, message));
     }
     if name != &*kept.topic.name && is_internal_topic(name) {
         return Err(invalid(format!("{name} is the name of an internal topic. Choose another.")));
     }
     check_name(draft.image(), name).map_err(|error| match error.code {
         ErrorCode::TopicAlreadyExists => {
-            refusal(error.code, format!("{} Choose another name with --as.", error.message))
+            rejection(error.code, format!("{} Choose another name with --as.", error.message))
         }
         _ => error,
     })?;
@@ -106,9 +106,9 @@ fn undelete(
     check_tiering(call.context, draft.image(), &Settings::new(), &kept.settings)?;
     deleted::check_holders(call.context, &kept)?;
     let partitions = kept.topic.partitions.len();
-    check_limits(partitions, 1, *room)?;
+    check_limits(partitions, 1, *space)?;
     allowance.take(partitions)?;
-    *room -= partitions;
+    *space -= partitions;
     draft.as_one_entry(|draft| deleted::bring_back(call.context, draft, &kept, name.into()));
     Ok(())
 }
@@ -116,7 +116,7 @@ fn undelete(
 fn check_restored(image: &MetadataImage, restored: &RestoredTopic, plan: &Plan) -> Result<(), RequestError> {
     let id = restored.topic_id;
     // The folder of a deleted topic is going to be emptied.
-    let is_deleted = image.deleted_topics.contains_key(&id) || image.abandoned_folders.contains_key(&id);
+    let is_deleted = image.deleted_topics.contains_key(&id) || image.abandoned_prefixes.contains_key(&id);
     if id.0.is_zero() || is_deleted || image.topic(id).is_some() {
         return Err(invalid(format!("The topic id {id} is in use, or was until recently: restore with a new id.")));
     }
@@ -126,7 +126,7 @@ fn check_restored(image: &MetadataImage, restored: &RestoredTopic, plan: &Plan) 
     }
     for (index, partition) in restored.partitions.iter().enumerate() {
         let (epoch, log) = (partition.leader_epoch, partition.log.as_ref());
-        let problem = if !(0..=FIRST_LEADER_EPOCH_MAX).contains(&epoch.0) {
+        let problem = if !(0..=MAX_FIRST_LEADER_EPOCH).contains(&epoch.0) {
             "its leader epoch is out of range"
         } else if log.is_some_and(|log| log.last_epoch >= epoch) {
             "its leader epoch is not above that of its records"

@@ -16,17 +16,17 @@ pub(super) fn unregister_broker(
     request: &UnregisterBrokerRequest,
     _rng: &mut impl Rng,
 ) -> Decision<UnregisterBrokerResponse> {
-    let refused = |code: ErrorCode, message: String| {
+    let rejected = |code: ErrorCode, message: String| {
         let error_message = Some(message.into());
         Decision::unchanged(UnregisterBrokerResponse { error_code: code.code(), error_message, ..Default::default() })
     };
     if !call.is_authorized(Operation::Alter, Resource::Cluster) {
-        return refused(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.".to_owned());
+        return rejected(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.".to_owned());
     }
     let broker = BrokerId(request.broker_id);
     let Some(broker_epoch) = call.context.image.broker_epoch(broker) else {
         let message = format!("Broker ID {broker} is not currently registered");
-        return refused(ErrorCode::BrokerIdNotRegistered, message);
+        return rejected(ErrorCode::BrokerIdNotRegistered, message);
     };
     let mut draft = Draft::new(call.context.image);
     leave(call.context, &mut draft, broker, Absence::Permanent);

@@ -11,7 +11,7 @@ use rand::Rng;
 
 use super::call::Call;
 use super::configs::clear_elr;
-use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, refusal, unsupported};
+use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, rejection, unsupported};
 
 /// From this version on the request has an upgrade type. Earlier versions have a flag.
 const UPGRADE_TYPES_FROM: i16 = 1;
@@ -24,7 +24,7 @@ pub(super) fn update_features(
     _rng: &mut impl Rng,
 ) -> Decision<UpdateFeaturesResponse> {
     if !call.is_authorized(Operation::Alter, Resource::Cluster) {
-        let error = refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.");
+        let error = rejection(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.");
         return Decision::unchanged(response(call, request, Some(error)));
     }
     let mut draft = Draft::new(call.context.image);
@@ -33,7 +33,7 @@ pub(super) fn update_features(
         let checked = if named.insert(&update.feature) {
             check(call, update)
         } else {
-            Err(refusal(ErrorCode::InvalidRequest, format!("The feature {} is named twice.", update.feature)))
+            Err(rejection(ErrorCode::InvalidRequest, format!("The feature {} is named twice.", update.feature)))
         };
         if let Err(RequestError { code, message }) = checked {
             let message =
@@ -59,7 +59,7 @@ fn check(call: &Call<'_>, update: &FeatureUpdateKey) -> Result<(), RequestError>
         (&*update.feature, update.max_version_level, call.context.image.feature_level(&update.feature));
     let invalid = |why: String| {
         let message = format!("Invalid update version {level} for feature {name}. {why}");
-        Err(refusal(ErrorCode::InvalidUpdateVersion, message))
+        Err(rejection(ErrorCode::InvalidUpdateVersion, message))
     };
     let is_upgrade = match call.version {
         version if version < UPGRADE_TYPES_FROM => !update.allow_downgrade,

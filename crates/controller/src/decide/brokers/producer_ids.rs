@@ -6,7 +6,9 @@ use raftsman_metadata::MetadataRecord;
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode};
 use rand::{Rng, RngExt};
 
-use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, refusal};
+use crate::decide::context::{
+    BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, rejection,
+};
 
 const BLOCK: i32 = 1000;
 
@@ -40,7 +42,7 @@ pub(in crate::decide) fn allocate(
         next => next.saturating_add(rng.random_range(SKIPPED_IDS)),
     };
     let Some(next_producer_id) = first_producer_id.checked_add(i64::from(BLOCK)) else {
-        return Err(refusal(ErrorCode::UnknownServerError, "producer ids are exhausted"));
+        return Err(rejection(ErrorCode::UnknownServerError, "producer ids are exhausted"));
     };
     let mut draft = Draft::new(context.image);
     draft.push(MetadataRecord::AllocateProducerIds {
@@ -56,7 +58,7 @@ pub(in crate::decide) fn allocate(
 /// one of them overlaps a given block of another cluster with a probability below 10⁻¹².
 pub(in crate::decide) fn raise_to(draft: &mut Draft, next_producer_id: i64) -> Result<(), RequestError> {
     if next_producer_id > 2 * FIRST_IDS.end {
-        return Err(refusal(ErrorCode::InvalidRequest, format!("No cluster has producer id {next_producer_id}.")));
+        return Err(rejection(ErrorCode::InvalidRequest, format!("No cluster has producer id {next_producer_id}.")));
     }
     // The first block stays where chance puts it, if that is high enough.
     let floor = if draft.image().next_producer_id == 0 { FIRST_IDS.start } else { draft.image().next_producer_id };

@@ -12,7 +12,7 @@ use raftsman_settings::{node, topic};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition};
 
 use super::generations::stale_directories;
-use crate::decide::context::{Decision, DecisionContext, Draft, Liveness, RequestError, refusal};
+use crate::decide::context::{Decision, DecisionContext, Draft, Liveness, RequestError, rejection};
 use crate::decide::partitions::deleted::held_by;
 use crate::decide::partitions::election::{
     Election, Target, change_between, directory_of, only_directory, partitions_where, without,
@@ -45,7 +45,7 @@ pub struct RegisterBroker {
     /// `min.insync.replicas` of its file, if given. Only used while the cluster has no value.
     pub min_insync_replicas: Option<i32>,
     /// Replicas with damage below the recovery point, and replicas that existed and are gone.
-    pub damaged: Vec<TopicIdPartition>,
+    pub corrupt: Vec<TopicIdPartition>,
     /// Replicas of which it found nothing. They may never have been created.
     pub missing: Vec<TopicIdPartition>,
     pub log_durability: Durability,
@@ -77,7 +77,7 @@ enum ReplicaState {
 }
 
 struct ReportedLosses {
-    damaged: BTreeSet<TopicIdPartition>,
+    corrupt: BTreeSet<TopicIdPartition>,
     missing: BTreeSet<TopicIdPartition>,
     stale: BTreeSet<DirectoryId>,
 }
@@ -88,7 +88,7 @@ pub(in crate::decide) fn register(
 ) -> Result<Decision<Registered>, RequestError> {
     let image = context.image;
     let Some(cluster_id) = image.cluster_id.clone() else {
-        return Err(refusal(ErrorCode::NotController, "the cluster is not formed yet: try again"));
+        return Err(rejection(ErrorCode::NotController, "the cluster is not formed yet: try again"));
     };
     check(context, request)?;
     let present = image.broker(request.broker);
@@ -114,7 +114,7 @@ pub(in crate::decide) fn register(
 /// then waits for a new registration, so it gets one even if no partition changes.
 fn reports_new_losses(request: &RegisterBroker, present: &BrokerRegistration) -> bool {
     let runs_under_it = request.clean_shutdown_epoch == present.broker_epoch;
-    runs_under_it && !(request.damaged.is_empty() && request.missing.is_empty())
+    runs_under_it && !(request.corrupt.is_empty() && request.missing.is_empty())
 }
 
 fn registration(
@@ -158,9 +158,9 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
         && may_be_another(present, request, (context.liveness)(id))
     {
         let message = format!("another process is running as broker {id}: give each broker a unique node.id");
-        return Err(refusal(ErrorCode::DuplicateBrokerRegistration, message));
+        return Err(rejection(ErrorCode::DuplicateBrokerRegistration, message));
     }
-    let invalid = |message: String| Err(refusal(ErrorCode::InvalidRegistration, message));
+    let invalid = |message: String| Err(rejection(ErrorCode::InvalidRegistration, message));
     if id.0 < 0 {
         return invalid(format!("node.id {id} is negative"));
     }
@@ -194,7 +194,7 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
     let unnamed = kafkas.map(|(name, level)| (Arc::clone(name), *level, *level));
     let supported: Vec<FeatureRange> = request.features.iter().cloned().chain(unnamed).collect();
     features::check_supported(context.image, &format!("broker {id}"), &supported)
-        .map_err(|message| refusal(ErrorCode::UnsupportedVersion, message))
+        .map_err(|message| rejection(ErrorCode::UnsupportedVersion, message))
 }
 
 /// Whether the registered process may be alive beside the one that asks. Two processes cannot
@@ -232,7 +232,7 @@ fn withdraw_replicas(
 ) {
     let id = request.broker;
     let losses = ReportedLosses {
-        damaged: request.damaged.iter().copied().collect(),
+        corrupt: request.corrupt.iter().copied().collect(),
         missing: request.missing.iter().copied().collect(),
         stale: stale_directories(context.image, context.reports, request),
     };
@@ -305,7 +305,7 @@ fn replica_state(
     } else {
         !is_there(&known)
     };
-    if losses.damaged.contains(&at) {
+    if losses.corrupt.contains(&at) {
         return ReplicaState::Lost;
     }
     if directory_is_gone && !some_failed {

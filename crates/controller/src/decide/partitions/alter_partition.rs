@@ -13,7 +13,7 @@ use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, 
 
 /// The most records with which one request raises leader epochs. Each raises an epoch by one, which
 /// is all that nodes of every release can replay. A replica asks again for the rest.
-const EPOCH_RECORDS_MAX: usize = 10_000;
+const MAX_EPOCH_RECORDS: usize = 10_000;
 
 /// A leader's request to change the ISR of its partitions.
 #[derive(Debug, Clone, PartialEq)]
@@ -60,7 +60,7 @@ pub(in crate::decide) fn alter_partition(
     for wanted in &request.partitions {
         errors.push(match alter_one(context, &draft, request.sender, wanted) {
             Ok(change) => {
-                let times = epochs_missing(wanted).min(EPOCH_RECORDS_MAX / request.partitions.len()).max(1);
+                let times = epochs_missing(wanted).min(MAX_EPOCH_RECORDS / request.partitions.len()).max(1);
                 for change in change.iter().cycle().take(times) {
                     draft.push(MetadataRecord::ChangePartition(change.clone()));
                     draft.may_split();

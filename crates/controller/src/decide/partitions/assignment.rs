@@ -6,7 +6,7 @@ use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage, RecoveryS
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, PartitionEpoch, TopicId};
 
 use super::reassignment::new_directory;
-use crate::decide::context::{Draft, RequestError, refusal};
+use crate::decide::context::{Draft, RequestError, rejection};
 
 /// The most partitions that one request may create. This is Kafka's limit.
 pub(in crate::decide) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
@@ -18,14 +18,14 @@ const MAX_REPLICAS_PER_TOPIC: usize = 200_000;
 /// The most replicas of a partition. Kafka stores the number in 16 bits.
 const MAX_REPLICAS: usize = 32_767;
 
-/// Checks the size of what a request adds to a topic. `room` is the number of partitions that the
+/// Checks the size of what a request adds to a topic. `space` is the number of partitions that the
 /// request may still create.
 pub(in crate::decide) fn check_limits(
     partitions: usize,
     replication_factor: usize,
-    room: usize,
+    space: usize,
 ) -> Result<(), RequestError> {
-    let message = if partitions > room {
+    let message = if partitions > space {
         format!(
             "Excessively large number of partitions per request: the maximum is {MAX_PARTITIONS_PER_REQUEST}; spread \
              them over more requests."
@@ -37,7 +37,7 @@ pub(in crate::decide) fn check_limits(
     } else {
         return Ok(());
     };
-    Err(refusal(ErrorCode::PolicyViolation, message))
+    Err(rejection(ErrorCode::PolicyViolation, message))
 }
 
 pub(in crate::decide) fn broker_ids(ids: &[i32]) -> Vec<BrokerId> {
@@ -51,7 +51,7 @@ pub(in crate::decide) fn check_manual_assignment(
     replicas: &[BrokerId],
     replication_factor: Option<usize>,
 ) -> Result<(), RequestError> {
-    let invalid = |message: String| Err(refusal(ErrorCode::InvalidReplicaAssignment, message));
+    let invalid = |message: String| Err(rejection(ErrorCode::InvalidReplicaAssignment, message));
     if replicas.is_empty() {
         return invalid("The manual partition assignment includes an empty replica list.".to_owned());
     }
@@ -92,7 +92,7 @@ pub(in crate::decide) fn check_not_cordoned<'a>(
     match new.into_iter().find(is_cordoned) {
         Some(id) => {
             let message = format!("Broker {id} gets no new replicas: all its log directories are cordoned.");
-            Err(refusal(ErrorCode::InvalidReplicaAssignment, message))
+            Err(rejection(ErrorCode::InvalidReplicaAssignment, message))
         }
         None => Ok(()),
     }

@@ -13,13 +13,15 @@ use raftsman_types::{BrokerId, DirectoryId, ErrorCode, PartitionEpoch, TopicId, 
 
 use super::assignment::{MAX_PARTITIONS_PER_REQUEST, check_limits};
 use super::election::{Election, Target, directory_of, without};
-use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, refusal};
+use crate::decide::context::{
+    BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, rejection,
+};
 
 /// Beyond these numbers the oldest deleted topics expire early.
-const KEPT_TOPICS_MAX: usize = 1_000;
-const KEPT_PARTITIONS_MAX: usize = 50_000;
+const MAX_KEPT_TOPICS: usize = 1_000;
+const MAX_KEPT_PARTITIONS: usize = 50_000;
 /// Beyond this number, which takes a bucket that has long been failing, objects stay in the bucket.
-const ABANDONED_FOLDERS_MAX: usize = 100_000;
+const MAX_ABANDONED_PREFIXES: usize = 100_000;
 
 /// A broker's report of what is gone of deleted topics.
 #[derive(Debug, Clone, PartialEq)]
@@ -43,7 +45,7 @@ pub(in crate::decide) fn delete(context: &DecisionContext<'_>, draft: &mut Draft
         let expires_at = WallTime(deleted_at.0.saturating_add(retention_ms));
         draft.push(MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at });
     } else if draft.image().remote_logs_of(topic_id).next().is_some() {
-        abandon_folder(draft, topic_id, deleted_at);
+        abandon_prefix(draft, topic_id, deleted_at);
     }
     record_deleted_mirror(draft, topic);
     draft.push(MetadataRecord::DeleteTopic { topic_id });
@@ -60,8 +62,8 @@ fn record_deleted_mirror(draft: &mut Draft, topic: &TopicImage) {
     }
 }
 
-fn abandon_folder(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {
-    if draft.image().abandoned_folders.len() < ABANDONED_FOLDERS_MAX {
+fn abandon_prefix(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {
+    if draft.image().abandoned_prefixes.len() < MAX_ABANDONED_PREFIXES {
         draft.push(MetadataRecord::SetAbandonedFolder { topic_id, deleted_at: Some(deleted_at) });
     }
 }
@@ -76,10 +78,10 @@ pub(in crate::decide) fn expire(now: Option<WallTime>, draft: &mut Draft) {
         if !is_over {
             (topics, partitions) = (topics + 1, partitions + deleted.topic.partitions.len());
         }
-        if is_over || topics > KEPT_TOPICS_MAX || partitions > KEPT_PARTITIONS_MAX {
+        if is_over || topics > MAX_KEPT_TOPICS || partitions > MAX_KEPT_PARTITIONS {
             draft.push(MetadataRecord::ForgetTopic { topic_id: deleted.topic.id });
             if !deleted.remote_logs.is_empty() {
-                abandon_folder(draft, deleted.topic.id, deleted.deleted_at);
+                abandon_prefix(draft, deleted.topic.id, deleted.deleted_at);
             }
             draft.may_split();
         }
@@ -115,7 +117,7 @@ pub(in crate::decide) fn check_holders(
              lost: {lost} of {all}). Brokers remove the files of deleted topics when disk space runs low. If there \
              is a backup, use raftsman restore."
         );
-        return Err(refusal(ErrorCode::InvalidRequest, message));
+        return Err(rejection(ErrorCode::InvalidRequest, message));
     }
     let waiting = deleted.topic.partitions.iter().find(|(_, state)| ready_holders(context, state).is_empty());
     let Some((index, state)) = waiting else { return Ok(()) };
@@ -125,7 +127,7 @@ pub(in crate::decide) fn check_holders(
          have a failed or missing disk ({}). Start one of them and try again.",
         holders.join(", ")
     );
-    Err(refusal(ErrorCode::BrokerNotAvailable, message))
+    Err(rejection(ErrorCode::BrokerNotAvailable, message))
 }
 
 /// Brings back a topic that has passed [`check_holders`]. Only holders are in sync or eligible, and the
@@ -186,7 +188,7 @@ pub(in crate::decide) fn report_removals(
         }
     }
     for topic_id in &report.emptied {
-        if draft.image().abandoned_folders.contains_key(topic_id) {
+        if draft.image().abandoned_prefixes.contains_key(topic_id) {
             draft.push(MetadataRecord::SetAbandonedFolder { topic_id: *topic_id, deleted_at: None });
             draft.may_split();
         }

@@ -27,10 +27,10 @@ pub(in crate::raft) fn seal(key: &[u8], value: &[u8]) -> Vec<u8> {
 
 /// Checks a value and removes the checksum.
 pub(in crate::raft) fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> io::Result<&'a [u8]> {
-    let damaged = || corrupt(format_args!("value of {:?}", String::from_utf8_lossy(key)));
-    let (crc, value) = sealed.split_first_chunk::<4>().ok_or_else(damaged)?;
+    let corrupt_value = || corrupt(format_args!("value of {:?}", String::from_utf8_lossy(key)));
+    let (crc, value) = sealed.split_first_chunk::<4>().ok_or_else(corrupt_value)?;
     if u32::from_be_bytes(*crc) != crc32c(&[key, value]) {
-        return Err(damaged());
+        return Err(corrupt_value());
     }
     Ok(value)
 }
@@ -81,19 +81,19 @@ pub(in crate::raft) struct Chunk<'a> {
 
 /// Reads a chunk and checks that it is the expected one.
 pub(in crate::raft) fn unseal_chunk(index: u64, number: u16, value: &[u8]) -> io::Result<Chunk<'_>> {
-    let damaged = |how: &str| corrupt(format_args!("part {number} of log entry {index} {how}"));
+    let corrupt_value = |how: &str| corrupt(format_args!("part {number} of log entry {index} {how}"));
     if value.len() < CHUNK_HEADER_BYTES {
-        return Err(damaged("is too short"));
+        return Err(corrupt_value("is too short"));
     }
     let (header, piece) = value.split_at(CHUNK_HEADER_BYTES);
     let field = |from: usize, length: usize| {
         header[from..from + length].iter().fold(0u64, |number, byte| (number << 8) | u64::from(*byte))
     };
     if field(0, 4) != u64::from(crc32c(&[&value[4..]])) {
-        return Err(damaged("has a wrong checksum"));
+        return Err(corrupt_value("has a wrong checksum"));
     }
     if field(4, 8) != index || field(20, 2) != u64::from(number) {
-        return Err(damaged("is stored under the wrong key"));
+        return Err(corrupt_value("is stored under the wrong key"));
     }
     Ok(Chunk { term: field(12, 8), count: field(22, 2) as u16, piece })
 }
@@ -119,14 +119,14 @@ mod tests {
     }
 
     #[test]
-    fn damage_and_mix_ups_are_found() {
+    fn corruption_and_mix_ups_are_found() {
         let chunk = seal_chunks(9, 4, b"entry").unwrap().remove(0);
         assert!(unseal_chunk(10, 0, &chunk).is_err());
         assert!(unseal_chunk(9, 1, &chunk).is_err());
         for position in 0..chunk.len() {
-            let mut damaged = chunk.clone();
-            damaged[position] ^= 1;
-            assert!(unseal_chunk(9, 0, &damaged).is_err(), "byte {position}");
+            let mut corrupt_value = chunk.clone();
+            corrupt_value[position] ^= 1;
+            assert!(unseal_chunk(9, 0, &corrupt_value).is_err(), "byte {position}");
             assert!(unseal_chunk(9, 0, &chunk[..position]).is_err(), "cut at {position}");
         }
         let sealed = seal(b"vote", b"value");

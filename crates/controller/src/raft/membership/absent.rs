@@ -12,11 +12,11 @@ use crate::raft::quorum::{Quorum, QuorumState};
 impl Quorum {
     /// Logs an error while a configured controller belongs to another cluster. Both clusters keep
     /// running, because only the operator knows which one has the data that matters.
-    pub(super) fn detect_other_clusters(&self, answers: &[Description], log: &mut WaitLog, elapsed: Duration) {
+    pub(super) fn detect_other_clusters(&self, responses: &[Description], log: &mut WaitLog, elapsed: Duration) {
         let Some(own) = self.feed.image().cluster_id else { return };
         let seeds = self.address_book.seeds();
         let is_foreign = |other: &&Description| other.is_member() && other.cluster_id.as_deref() != Some(&*own);
-        let others = answers.iter().filter(|other| seeds.contains(&other.address)).filter(is_foreign);
+        let others = responses.iter().filter(|other| seeds.contains(&other.address)).filter(is_foreign);
         *self.in_other_clusters.lock() = others.clone().map(|it| (it.node.node_id, it.address.clone())).collect();
         let named: Vec<String> = others
             .map(|other| format!("{} to cluster {}", name(other), other.cluster_id.as_deref().unwrap_or_default()))

@@ -38,7 +38,7 @@ pub(in crate::raft) enum JoinOutcome {
     NotLeader(Option<(RaftId, QuorumNode)>),
     /// The leader could not send it messages yet.
     Unreachable(String),
-    Refused(String),
+    Rejected(String),
 }
 
 impl Quorum {
@@ -54,11 +54,11 @@ impl Quorum {
         let change = match membership.get_node(&raft_id) {
             Some(known) if *known == node => return JoinOutcome::Joined,
             Some(known) if (known.node_id, known.directory_id) != (node.node_id, node.directory_id) => {
-                return JoinOutcome::Refused(format!("member {raft_id} belongs to another node"));
+                return JoinOutcome::Rejected(format!("member {raft_id} belongs to another node"));
             }
             Some(known) => {
                 if let Some(address) = self.original_of(raft_id, known, &node).await {
-                    return JoinOutcome::Refused(format!(
+                    return JoinOutcome::Rejected(format!(
                         "this node is a copy of node {} at {address}, which is running: stop that node first, or give \
                          this one a unique node.id and empty data directories",
                         node.node_id
@@ -68,21 +68,21 @@ impl Quorum {
             }
             None => {
                 if let Some(taken) = self.node_id_in_use(membership, &node).await {
-                    return JoinOutcome::Refused(taken);
+                    return JoinOutcome::Rejected(taken);
                 }
-                if let Some(refusal) = self.refusal_of(raft_id, &node).await {
-                    return refusal;
+                if let Some(rejection) = self.rejection_of(raft_id, &node).await {
+                    return rejection;
                 }
                 let learners: BTreeSet<RaftId> = membership.learner_ids().collect();
                 let same_node = membership.nodes().filter(|(id, n)| n.node_id == node.node_id && learners.contains(id));
                 let mut gone: BTreeSet<RaftId> = same_node.map(|(id, _)| *id).collect();
                 if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
                     // Controllers that were removed and stopped are still listed as learners.
-                    let answers = self.describe_members(&metrics).await;
-                    gone.extend(learners.iter().filter(|id| answers.iter().all(|answer| answer.raft_id != **id)));
+                    let responses = self.describe_members(&metrics).await;
+                    gone.extend(learners.iter().filter(|id| responses.iter().all(|response| response.raft_id != **id)));
                 }
                 if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
-                    return JoinOutcome::Refused(format!(
+                    return JoinOutcome::Rejected(format!(
                         "the quorum already has the maximum of {MAX_MEMBERS} voters and running observers"
                     ));
                 }
@@ -100,24 +100,24 @@ impl Quorum {
         if raft_id == self.identity.raft_id() && moved == self.address_book.own() {
             return None;
         }
-        let answers = self.describe(self.all_addresses_of([known])).await;
-        answers.into_iter().find(|it| it.raft_id == raft_id && it.node != *moved).map(|original| original.address)
+        let responses = self.describe(self.all_addresses_of([known])).await;
+        responses.into_iter().find(|it| it.raft_id == raft_id && it.node != *moved).map(|original| original.address)
     }
 
     /// Refuses a joining controller that cannot replay the log or does not answer at its own
     /// address. As a member it would count, but never receive anything.
-    async fn refusal_of(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
-        let answers = self.describe(self.all_addresses_of([node])).await;
-        if let Some(joiner) = answers.iter().find(|answer| answer.raft_id == raft_id) {
+    async fn rejection_of(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
+        let responses = self.describe(self.all_addresses_of([node])).await;
+        if let Some(joiner) = responses.iter().find(|response| response.raft_id == raft_id) {
             if !joiner.pristine && joiner.log.reformed_at_ms < self.identity.reformed_at_ms() {
                 let reason = "the quorum was re-formed without this controller: move its __cluster_metadata-0 away";
-                return Some(JoinOutcome::Refused(reason.to_owned()));
+                return Some(JoinOutcome::Rejected(reason.to_owned()));
             }
-            return check_joiner(&self.feed.image(), joiner).err().map(JoinOutcome::Refused);
+            return check_joiner(&self.feed.image(), joiner).err().map(JoinOutcome::Rejected);
         }
         let (node_id, address) = (node.node_id, format_address(&node.host, node.port));
-        Some(match answers.iter().find(|answer| answer.address == address) {
-            Some(other) => JoinOutcome::Refused(format!(
+        Some(match responses.iter().find(|response| response.address == address) {
+            Some(other) => JoinOutcome::Rejected(format!(
                 "node {node_id} says that its controller is at {address}, where node {} answers: correct node.id or \
                  controller.quorum.voters",
                 other.node.node_id
@@ -142,7 +142,7 @@ impl Quorum {
             addresses.extend(self.address_book.addresses_of(node).into_iter().map(|(host, port)| (*id, host, port)));
         }
         for (id, host, port) in addresses {
-            if self.answers_at(id, &host, port).await {
+            if self.responds_at(id, &host, port).await {
                 return Some(format!(
                     "node.id {} is in use by the controller at {}: give each node a unique node.id, or stop that one",
                     joiner.node_id,
@@ -155,10 +155,10 @@ impl Quorum {
 
     /// Whether this controller answers at the address. A busy one may need several attempts. A dead
     /// one accepts no connection.
-    async fn answers_at(&self, id: RaftId, host: &str, port: u16) -> bool {
+    async fn responds_at(&self, id: RaftId, host: &str, port: u16) -> bool {
         for _ in 0..LIVENESS_ATTEMPTS {
             let found = self.describe([format_address(host, port)]).await;
-            if !found.is_empty() || dial(host, port, ASK_TIMEOUT).await != Dial::Answered {
+            if !found.is_empty() || dial(host, port, ASK_TIMEOUT).await != Dial::Connected {
                 return found.iter().any(|described| described.raft_id == id);
             }
         }
@@ -223,9 +223,9 @@ impl Quorum {
         if node_ids.len() == voters.len() && self.address_book.listed().is_empty() {
             return;
         }
-        let answers = self.describe(self.all_addresses_of(nodes.values().copied())).await;
-        let alive = answers.iter().map(|answer| answer.raft_id).collect();
-        let (gone, demoted) = (stale_voters(&voters, &alive), unlisted(&voters, &answers));
+        let responses = self.describe(self.all_addresses_of(nodes.values().copied())).await;
+        let alive = responses.iter().map(|response| response.raft_id).collect();
+        let (gone, demoted) = (stale_voters(&voters, &alive), unlisted(&voters, &responses));
         // A voter without a process is removed completely. An unlisted one stays a learner, because
         // it still needs the metadata.
         let (removed, retain) = if gone.is_empty() { (demoted, true) } else { (gone, false) };
@@ -275,7 +275,8 @@ impl Quorum {
         }
         let others = voters.iter().chain(&learners).filter(|id| **id != metrics.id);
         let addresses = self.all_addresses_of(others.filter_map(|id| node_of(*id)));
-        let alive = self.describe(addresses).await.iter().map(|answer| answer.raft_id).chain([metrics.id]).collect();
+        let alive =
+            self.describe(addresses).await.iter().map(|response| response.raft_id).chain([metrics.id]).collect();
         // Another change may have been made in the meantime.
         let now = self.metrics().borrow().clone();
         let change = |id| change_for_learner(membership, id, self.has_caught_up(id, &now), &alive);

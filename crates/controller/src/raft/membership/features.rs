@@ -26,9 +26,9 @@ impl Quorum {
         for _ in 0..attempts {
             let silent = membership.nodes().filter(|(_, node)| reports.get(&node.node_id).is_none_or(Option::is_none));
             let addresses: BTreeSet<String> = silent.map(|(_, node)| self.address_book.address_of(node)).collect();
-            for answer in self.describe(addresses).await {
-                if membership.get_node(&answer.raft_id).is_some() {
-                    reports.insert(answer.node.node_id, Some(answer.features));
+            for response in self.describe(addresses).await {
+                if membership.get_node(&response.raft_id).is_some() {
+                    reports.insert(response.node.node_id, Some(response.features));
                 }
             }
         }

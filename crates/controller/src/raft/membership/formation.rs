@@ -30,7 +30,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_millis(50);
 /// How long a `node.id` may be in use elsewhere before this process stops. A node that is being
 /// replaced is gone by then.
-const REFUSED_FOR: Duration = Duration::from_secs(5);
+const REJECTED_FOR: Duration = Duration::from_secs(5);
 /// How long a reason to wait has to last before it is logged.
 const LOG_AFTER: Duration = Duration::from_secs(1);
 
@@ -43,7 +43,7 @@ pub(super) struct Search {
     not_joined: Option<String>,
     /// The leader has accepted this controller, but has not sent anything yet.
     pub is_admitted: bool,
-    refused: LastingError,
+    rejected: LastingError,
     contradicted: LastingError,
     wait_log: WaitLog,
     started: Instant,
@@ -56,7 +56,7 @@ impl Search {
             drawn_cluster_id: None,
             not_joined: None,
             is_admitted: false,
-            refused: LastingError::default(),
+            rejected: LastingError::default(),
             contradicted: LastingError::default(),
             wait_log: WaitLog::once(LOG_AFTER),
             started: Instant::now(),
@@ -75,13 +75,13 @@ impl Search {
 struct LastingError(Option<Instant>);
 
 impl LastingError {
-    /// Returns the reason as an error once it has lasted for [`REFUSED_FOR`].
+    /// Returns the reason as an error once it has lasted for [`REJECTED_FOR`].
     fn check(&mut self, reason: Option<String>) -> Result<(), String> {
         let Some(reason) = reason else {
             self.0 = None;
             return Ok(());
         };
-        if self.0.get_or_insert_with(Instant::now).elapsed() < REFUSED_FOR { Ok(()) } else { Err(reason) }
+        if self.0.get_or_insert_with(Instant::now).elapsed() < REJECTED_FOR { Ok(()) } else { Err(reason) }
     }
 }
 
@@ -347,9 +347,9 @@ impl Quorum {
             member: Some(member_to_pb(self.identity.raft_id(), self.address_book.own())),
             wants_vote: false,
         };
-        let answer = timeout(JOIN_TIMEOUT, client.join(request)).await;
-        let mut refused = None;
-        search.not_joined = match answer {
+        let response = timeout(JOIN_TIMEOUT, client.join(request)).await;
+        let mut rejected = None;
+        search.not_joined = match response {
             Ok(Ok(reply)) => {
                 let joined = reply.get_ref().joined;
                 if joined && !std::mem::replace(&mut search.is_admitted, joined) {
@@ -360,12 +360,12 @@ impl Quorum {
             Ok(Err(status)) => {
                 let reason = status.message().to_owned();
                 if status.code() == Code::AlreadyExists {
-                    refused = Some(format!("cannot join the controllers of cluster {cluster_id}: {reason}"));
+                    rejected = Some(format!("cannot join the controllers of cluster {cluster_id}: {reason}"));
                 }
                 Some(format!("the controller at {address} responded: {reason}"))
             }
             Err(_) => Some(format!("the active controller at {address} did not respond")),
         };
-        search.refused.check(refused)
+        search.rejected.check(rejected)
     }
 }

@@ -16,8 +16,8 @@ impl Quorum {
     pub async fn survey_initial_users(&self) -> ScramUsers {
         let membership = self.metrics().borrow().membership_config.membership().clone();
         let others = membership.nodes().filter(|(id, _)| **id != self.identity.raft_id());
-        let answers = join_all(others.map(|(id, node)| self.initial_users_of(*id, node))).await;
-        answers.into_iter().flatten().flatten().collect()
+        let responses = join_all(others.map(|(id, node)| self.initial_users_of(*id, node))).await;
+        responses.into_iter().flatten().flatten().collect()
     }
 
     async fn initial_users_of(&self, id: RaftId, node: &QuorumNode) -> Option<ScramUsers> {

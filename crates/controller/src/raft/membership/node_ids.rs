@@ -16,18 +16,18 @@ use crate::raft::types::RaftId;
 pub(super) fn contradiction(
     own: (RaftId, BrokerId),
     listed: &BTreeMap<BrokerId, String>,
-    answers: &[Description],
+    responses: &[Description],
 ) -> Option<String> {
     let (raft_id, node_id) = own;
-    let answer_for = |id: &BrokerId| answers.iter().find(|answer| listed.get(id) == Some(&answer.address));
-    let is_self = |id: &BrokerId| answer_for(id).is_some_and(|answer| answer.raft_id == raft_id);
+    let response_for = |id: &BrokerId| responses.iter().find(|response| listed.get(id) == Some(&response.address));
+    let is_self = |id: &BrokerId| response_for(id).is_some_and(|response| response.raft_id == raft_id);
     if let Some((id, address)) = listed.iter().find(|(id, _)| **id != node_id && is_self(id)) {
         return Some(format!(
             "this node has node.id {node_id}, but controller.quorum.voters lists its address {address} as node {id}: set \
              node.id={id}, or correct the list"
         ));
     }
-    let other = answer_for(&node_id).filter(|other| other.raft_id != raft_id && other.node.node_id == node_id)?;
+    let other = response_for(&node_id).filter(|other| other.raft_id != raft_id && other.node.node_id == node_id)?;
     Some(format!(
         "node.id {node_id} is in use by the controller at {}: give each node a unique node.id, or stop that one",
         other.address
@@ -48,26 +48,27 @@ pub(super) fn stale_voters(voters: &BTreeMap<RaftId, BrokerId>, alive: &BTreeSet
 /// Voters that are not in `controller.quorum.voters`. The list of most voters counts, and only once
 /// every controller in it votes, answers and has the same list. A list that was changed on some
 /// nodes only has no effect.
-pub(super) fn unlisted(voters: &BTreeMap<RaftId, BrokerId>, answers: &[Description]) -> BTreeSet<RaftId> {
-    let votes = |answer: &&Description| voters.get(&answer.raft_id) == Some(&answer.node.node_id);
+pub(super) fn unlisted(voters: &BTreeMap<RaftId, BrokerId>, responses: &[Description]) -> BTreeSet<RaftId> {
+    let votes = |response: &&Description| voters.get(&response.raft_id) == Some(&response.node.node_id);
     let is_agreed = |list: &BTreeSet<BrokerId>| {
-        let with_it: BTreeSet<BrokerId> = answers
+        let with_it: BTreeSet<BrokerId> = responses
             .iter()
             .filter(votes)
-            .filter(|answer| answer.listed == *list)
-            .map(|answer| answer.node.node_id)
+            .filter(|response| response.listed == *list)
+            .map(|response| response.node.node_id)
             .collect();
         2 * list.len() > voters.len() && list.is_subset(&with_it)
     };
-    let Some(list) = answers.iter().map(|answer| &answer.listed).find(|list| is_agreed(list)) else {
+    let Some(list) = responses.iter().map(|response| &response.listed).find(|list| is_agreed(list)) else {
         return BTreeSet::new();
     };
     voters.iter().filter(|(_, node_id)| !list.contains(node_id)).map(|(id, _)| *id).collect()
 }
 
 /// The nodes in `controller.quorum.voters` of every voter. Empty if a voter does not respond.
-pub(super) fn listed_by_all(voters: &BTreeSet<RaftId>, answers: &[Description]) -> BTreeSet<BrokerId> {
-    let list_of = |id: &RaftId| answers.iter().find(|answer| answer.raft_id == *id).map(|answer| answer.listed.clone());
+pub(super) fn listed_by_all(voters: &BTreeSet<RaftId>, responses: &[Description]) -> BTreeSet<BrokerId> {
+    let list_of =
+        |id: &RaftId| responses.iter().find(|response| response.raft_id == *id).map(|response| response.listed.clone());
     voters.iter().map(|id| list_of(id).unwrap_or_default()).reduce(|all, list| &all & &list).unwrap_or_default()
 }
 
@@ -83,7 +84,7 @@ mod tests {
         ids.iter().map(|id| (BrokerId(*id), format!("host{id}:9093"))).collect()
     }
 
-    fn answer(host: i32, raft_id: RaftId, node_id: i32) -> Description {
+    fn respond(host: i32, raft_id: RaftId, node_id: i32) -> Description {
         let node =
             QuorumNode { node_id: BrokerId(node_id), directory_id: DirectoryId::ZERO, host: String::new(), port: 0 };
         Description {
@@ -103,18 +104,18 @@ mod tests {
     #[test]
     fn a_copied_id_is_seen_by_the_node_that_has_it_and_by_no_other() {
         // The third node runs with `node.id` 2 by mistake.
-        let answers = [answer(1, 10, 1), answer(2, 20, 2), answer(3, 30, 2)];
+        let responses = [respond(1, 10, 1), respond(2, 20, 2), respond(3, 30, 2)];
         let list = listed(&[1, 2, 3]);
-        let wrong = contradiction((30, BrokerId(2)), &list, &answers).unwrap();
+        let wrong = contradiction((30, BrokerId(2)), &list, &responses).unwrap();
         assert!(wrong.contains("host3:9093") && wrong.contains("node.id=3"), "{wrong}");
-        assert_eq!(contradiction((10, BrokerId(1)), &list, &answers), None);
-        assert_eq!(contradiction((20, BrokerId(2)), &list, &answers), None);
+        assert_eq!(contradiction((10, BrokerId(1)), &list, &responses), None);
+        assert_eq!(contradiction((20, BrokerId(2)), &list, &responses), None);
         // This node cannot reach its own address, as with some port mappings. The other answer is
         // proof enough.
-        let wrong = contradiction((30, BrokerId(2)), &list, &answers[..2]).unwrap();
+        let wrong = contradiction((30, BrokerId(2)), &list, &responses[..2]).unwrap();
         assert!(wrong.contains("node.id 2 is in use") && wrong.contains("host2:9093"), "{wrong}");
-        assert_eq!(contradiction((30, BrokerId(3)), &list, &answers[..2]), None);
-        assert_eq!(contradiction((30, BrokerId(3)), &listed(&[]), &answers), None, "there is no list to contradict");
+        assert_eq!(contradiction((30, BrokerId(3)), &list, &responses[..2]), None);
+        assert_eq!(contradiction((30, BrokerId(3)), &listed(&[]), &responses), None, "there is no list to contradict");
     }
 
     #[test]
@@ -129,27 +130,28 @@ mod tests {
     #[test]
     fn a_removed_leader_follows_the_lists_of_the_voters() {
         let short: BTreeSet<BrokerId> = listed(&[1, 2]).into_keys().collect();
-        let answers = [Description { listed: short.clone(), ..answer(1, 10, 1) }, answer(2, 20, 2), answer(3, 30, 3)];
-        assert_eq!(listed_by_all(&[10, 20].into(), &answers), short);
-        assert_eq!(listed_by_all(&[10, 20].into(), &answers[1..]), [].into());
-        assert_eq!(listed_by_all(&[20].into(), &answers).len(), 3);
+        let responses =
+            [Description { listed: short.clone(), ..respond(1, 10, 1) }, respond(2, 20, 2), respond(3, 30, 3)];
+        assert_eq!(listed_by_all(&[10, 20].into(), &responses), short);
+        assert_eq!(listed_by_all(&[10, 20].into(), &responses[1..]), [].into());
+        assert_eq!(listed_by_all(&[20].into(), &responses).len(), 3);
     }
 
     #[test]
     fn an_unlisted_voter_loses_its_vote_once_all_lists_agree() {
         let voters = [(10, 1), (20, 2), (30, 3), (40, 4)].map(|(id, node)| (id, BrokerId(node))).into();
         let lists =
-            |answer: Description, ids: &[i32]| Description { listed: listed(ids).into_keys().collect(), ..answer };
-        let old = lists(answer(4, 40, 4), &[1, 2, 3, 4]);
-        let answers = [answer(1, 10, 1), answer(2, 20, 2), answer(3, 30, 3), old];
-        assert_eq!(unlisted(&voters, &answers), [40].into());
-        assert_eq!(unlisted(&voters, &answers[..3]), [40].into(), "it may be gone already");
-        assert_eq!(unlisted(&voters, &answers[1..]), [].into(), "one may think otherwise");
-        let new = [answer(1, 10, 1), answer(2, 20, 2), answer(3, 33, 3)];
+            |response: Description, ids: &[i32]| Description { listed: listed(ids).into_keys().collect(), ..response };
+        let old = lists(respond(4, 40, 4), &[1, 2, 3, 4]);
+        let responses = [respond(1, 10, 1), respond(2, 20, 2), respond(3, 30, 3), old];
+        assert_eq!(unlisted(&voters, &responses), [40].into());
+        assert_eq!(unlisted(&voters, &responses[..3]), [40].into(), "it may be gone already");
+        assert_eq!(unlisted(&voters, &responses[1..]), [].into(), "one may think otherwise");
+        let new = [respond(1, 10, 1), respond(2, 20, 2), respond(3, 33, 3)];
         assert_eq!(unlisted(&voters, &new), [].into(), "the new one does not vote yet");
-        let alone = lists(answer(1, 10, 1), &[1]);
-        assert_eq!(unlisted(&voters, &[alone, answer(2, 20, 2)]), [].into(), "one node's list removes nobody");
-        let without_lists = answers.map(|answer| lists(answer, &[]));
+        let alone = lists(respond(1, 10, 1), &[1]);
+        assert_eq!(unlisted(&voters, &[alone, respond(2, 20, 2)]), [].into(), "one node's list removes nobody");
+        let without_lists = responses.map(|response| lists(response, &[]));
         assert_eq!(unlisted(&voters, &without_lists), [].into());
     }
 }

@@ -33,11 +33,11 @@ impl LastState {
             let voters = self.voters.iter().filter(|voter| voter.node_id != config.node_id);
             let voters = voters.map(|voter| format_address(&voter.host, voter.port));
             let addresses: BTreeSet<String> = voters.chain(address_book.seeds()).collect();
-            let answers = Description::collect(&peers, addresses, None, ASK_TIMEOUT).await;
+            let responses = Description::collect(&peers, addresses, None, ASK_TIMEOUT).await;
             let running = |it: Description| {
                 Some(RunningController { node_id: it.node.node_id, address: it.address, cluster_id: it.cluster_id? })
             };
-            answers.into_iter().filter(Description::is_member).filter_map(running).collect()
+            responses.into_iter().filter(Description::is_member).filter_map(running).collect()
         })
     }
 }

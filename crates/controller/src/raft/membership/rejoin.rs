@@ -23,8 +23,8 @@ impl Quorum {
         let (mut log, started) = (WaitLog::repeating(Duration::ZERO, LOG_INTERVAL), Instant::now());
         let mut former_log = WaitLog::repeating(Duration::ZERO, LOG_INTERVAL);
         loop {
-            let answers = self.verify().await;
-            self.detect_other_clusters(&answers, &mut log, started.elapsed());
+            let responses = self.verify().await;
+            self.detect_other_clusters(&responses, &mut log, started.elapsed());
             self.log_former_members(&mut former_log, started.elapsed());
             sleep(MIN_PAUSE).await;
             let pause = match self.participation() {

@@ -39,7 +39,7 @@ enum Candidate {
     NotYet(String),
 }
 
-fn refused<T>(code: ErrorCode, message: String) -> Result<T, RequestError> {
+fn rejected<T>(code: ErrorCode, message: String) -> Result<T, RequestError> {
     Err(RequestError { code, message })
 }
 
@@ -65,12 +65,12 @@ impl Quorum {
         let _guard = self.lock_voters(deadline).await?;
         let added = loop {
             let metrics = self.metrics().borrow().clone();
-            let answers = self.describe_members(&metrics).await;
-            self.check_unlisted(&answers)?;
-            match self.candidate(node_id, directory_id, &metrics, &answers)? {
+            let responses = self.describe_members(&metrics).await;
+            self.check_unlisted(&responses)?;
+            match self.candidate(node_id, directory_id, &metrics, &responses)? {
                 Candidate::Ready(id) => break id,
                 Candidate::NotYet(why) if Instant::now() >= deadline => {
-                    return refused(ErrorCode::RequestTimedOut, why);
+                    return rejected(ErrorCode::RequestTimedOut, why);
                 }
                 Candidate::NotYet(_) => sleep(CHECK_INTERVAL).await,
             }
@@ -86,12 +86,12 @@ impl Quorum {
         node_id: BrokerId,
         directory_id: DirectoryId,
         metrics: &Metrics,
-        answers: &[Description],
+        responses: &[Description],
     ) -> Result<Candidate, RequestError> {
         let membership = metrics.membership_config.membership();
         if membership.voter_ids().filter_map(|id| membership.get_node(&id)).any(|voter| voter.node_id == node_id) {
             let message = format!("Controller {node_id} is a voter already. The voters are {}.", names(membership));
-            return refused(ErrorCode::DuplicateVoter, message);
+            return rejected(ErrorCode::DuplicateVoter, message);
         }
         // A controller that lost its disk may still be a member under its earlier directory id.
         let named = membership.nodes().filter(|(_, node)| node.node_id == node_id);
@@ -107,9 +107,9 @@ impl Quorum {
                  started with.",
                 node.directory_id
             );
-            return refused(ErrorCode::InvalidRequest, message);
+            return rejected(ErrorCode::InvalidRequest, message);
         }
-        if !answers.iter().any(|answer| answer.raft_id == *id) {
+        if !responses.iter().any(|response| response.raft_id == *id) {
             let address = format_address(&node.host, node.port);
             return Ok(Candidate::NotYet(format!("Controller {node_id} does not respond at {address}.")));
         }
@@ -126,8 +126,8 @@ impl Quorum {
     pub async fn remove_voter(&self, node_id: BrokerId, directory_id: DirectoryId) -> Result<(), RequestError> {
         let _guard = self.lock_voters(Instant::now() + LOCK_TIMEOUT).await?;
         let metrics = self.metrics().borrow().clone();
-        let answers = self.describe_members(&metrics).await;
-        self.check_unlisted(&answers)?;
+        let responses = self.describe_members(&metrics).await;
+        self.check_unlisted(&responses)?;
         let membership = metrics.membership_config.membership();
         // Clients see no directory id for a voter that comes from `controller.quorum.voters`.
         let is_its_directory = |id: DirectoryId| directory_id == DirectoryId::ZERO || id == directory_id;
@@ -140,13 +140,13 @@ impl Quorum {
                 "Controller {node_id} with directory id {directory_id} is not a voter. The voters are {}.",
                 names(membership)
             );
-            return refused(ErrorCode::VoterNotFound, message);
+            return rejected(ErrorCode::VoterNotFound, message);
         }
         if left.is_empty() {
             let message = format!("Controller {node_id} is the only voter: add another one first.");
-            return refused(ErrorCode::InvalidRequest, message);
+            return rejected(ErrorCode::InvalidRequest, message);
         }
-        let silent = left.iter().filter(|id| answers.iter().all(|answer| answer.raft_id != **id));
+        let silent = left.iter().filter(|id| responses.iter().all(|response| response.raft_id != **id));
         let silent: Vec<String> =
             silent.filter_map(|id| membership.get_node(id)).map(|node| node.node_id.to_string()).collect();
         if silent.len() * 2 >= left.len() {
@@ -157,7 +157,7 @@ impl Quorum {
                 left.len(),
                 silent.join(", ")
             );
-            return refused(ErrorCode::InvalidRequest, message);
+            return rejected(ErrorCode::InvalidRequest, message);
         }
         self.replace_voters(left).await?;
         tracing::info!("controller {node_id} is no longer a voter");
@@ -168,15 +168,15 @@ impl Quorum {
     async fn lock_voters(&self, deadline: Instant) -> Result<MutexGuard<'_, ()>, RequestError> {
         match timeout_at(deadline, self.changing_voters.lock()).await {
             Ok(guard) => Ok(guard),
-            Err(_) => refused(ErrorCode::RequestTimedOut, "Another voter change is in progress.".to_owned()),
+            Err(_) => rejected(ErrorCode::RequestTimedOut, "Another voter change is in progress.".to_owned()),
         }
     }
 
     /// Refuses the change if `controller.quorum.voters` determines the voters. A list that names
     /// only its own node is that of a cluster of one, which others may join.
-    fn check_unlisted(&self, answers: &[Description]) -> Result<(), RequestError> {
+    fn check_unlisted(&self, responses: &[Description]) -> Result<(), RequestError> {
         let own = (self.address_book.own().node_id, self.address_book.listed().into_keys().collect());
-        let mut lists = answers.iter().map(|answer| (answer.node.node_id, answer.listed.clone())).chain([own]);
+        let mut lists = responses.iter().map(|response| (response.node.node_id, response.listed.clone())).chain([own]);
         let Some((node_id, _)) = lists.find(|(node_id, list)| list.iter().any(|listed| listed != node_id)) else {
             return Ok(());
         };
@@ -184,7 +184,7 @@ impl Quorum {
             "The voters are those of controller.quorum.voters, which controller {node_id} has: change that list on every node. \
              Requests change the voters where all controllers have controller.quorum.bootstrap.servers instead."
         );
-        refused(ErrorCode::UnsupportedVersion, message)
+        rejected(ErrorCode::UnsupportedVersion, message)
     }
 
     async fn replace_voters(&self, voters: BTreeSet<RaftId>) -> Result<(), RequestError> {
@@ -206,7 +206,7 @@ impl Quorum {
             Ok(Err(_)) | Err(_) => {
                 let message =
                     "The change of the voters was not confirmed in time. It may still be made: describe the quorum.";
-                refused(ErrorCode::RequestTimedOut, message.to_owned())
+                rejected(ErrorCode::RequestTimedOut, message.to_owned())
             }
         }
     }
@@ -216,7 +216,7 @@ impl Quorum {
     /// asked for again after a restart.
     pub async fn ask_for_vote(self: Arc<Quorum>) {
         let own_id = self.identity.raft_id();
-        let mut last_refusal = String::new();
+        let mut last_rejection = String::new();
         loop {
             sleep(ASK_EVERY).await;
             let membership = self.metrics().borrow().membership_config.membership().clone();
@@ -236,9 +236,9 @@ impl Quorum {
             match timeout(JOIN_TIMEOUT, client.join(request)).await {
                 // An operator may remove the vote before the next check would see it.
                 Ok(Ok(reply)) if reply.get_ref().joined => return,
-                Ok(Err(status)) if status.message() != last_refusal => {
+                Ok(Err(status)) if status.message() != last_rejection => {
                     tracing::warn!("this controller cannot become a voter yet: {}", status.message());
-                    last_refusal = status.message().to_owned();
+                    last_rejection = status.message().to_owned();
                 }
                 _ => {}
             }

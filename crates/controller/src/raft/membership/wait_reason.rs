@@ -113,10 +113,10 @@ impl WaitReason<'_> {
 
     /// The configured controllers that do not answer.
     fn absent(&self) -> String {
-        let answers = |address: &String| self.others.iter().any(|other| other.address == *address);
+        let responds = |address: &String| self.others.iter().any(|other| other.address == *address);
         let listed = self.listed.iter().filter(|(id, _)| **id != self.own);
         let absent: Vec<String> =
-            listed.filter(|(_, at)| !answers(at)).map(|(id, at)| format!("node {id} at {at}")).collect();
+            listed.filter(|(_, at)| !responds(at)).map(|(id, at)| format!("node {id} at {at}")).collect();
         match absent.as_slice() {
             [] => "all of them respond".to_owned(),
             [one] => format!("{one} does not respond"),
@@ -214,8 +214,8 @@ mod tests {
         );
         let led = [Description { leader: Some((3, member(3).node)), ..member(3) }];
         assert_eq!(wait_reason(&led).sentence(), None, "it joins");
-        let refused = WaitReason { not_joined: Some("no room"), ..wait_reason(&led) };
-        says(&refused, &["cannot join", "theirs", "no room"]);
+        let rejected = WaitReason { not_joined: Some("no room"), ..wait_reason(&led) };
+        says(&rejected, &["cannot join", "theirs", "no room"]);
     }
 
     #[test]

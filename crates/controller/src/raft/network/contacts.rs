@@ -19,7 +19,7 @@ struct ContactState {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Contact {
-    pub answered: Option<Instant>,
+    pub responded: Option<Instant>,
     pub caught_up: Option<Instant>,
     /// The last entry that the member has acknowledged, and the leader's vote at that time.
     matched: Option<(Vote, LogId)>,
@@ -27,8 +27,8 @@ pub(crate) struct Contact {
 
 impl Contacts {
     /// The member has answered one of Raft's messages.
-    pub fn answered(&self, member: RaftId) {
-        self.0.lock().by_member.entry(member).or_default().answered = Some(Instant::now());
+    pub fn responded(&self, member: RaftId) {
+        self.0.lock().by_member.entry(member).or_default().responded = Some(Instant::now());
     }
 
     pub fn matched(&self, member: RaftId, vote: Vote, log_id: Option<LogId>) {
@@ -54,8 +54,8 @@ impl Contacts {
         for (id, matched) in replication {
             let (Some(matched), Some(contact)) = (matched, state.by_member.get_mut(id)) else { continue };
             let reached = [Some(now), before].into_iter().flatten().find(|(_, end)| matched.index >= *end);
-            if let (Some((at, _)), Some(answered)) = (reached, contact.answered) {
-                contact.caught_up = Some(at.min(answered));
+            if let (Some((at, _)), Some(responded)) = (reached, contact.responded) {
+                contact.caught_up = Some(at.min(responded));
             }
         }
     }

@@ -163,9 +163,9 @@ impl Network {
     }
 
     /// Notes that the member is alive, or that it was not found at the address.
-    fn learn<T, E: std::error::Error>(&self, answer: &Result<T, RpcError<E>>) {
-        match (answer, &self.connection) {
-            (Ok(_), _) => self.contacts.answered(self.target),
+    fn learn<T, E: std::error::Error>(&self, response: &Result<T, RpcError<E>>) {
+        match (response, &self.connection) {
+            (Ok(_), _) => self.contacts.responded(self.target),
             (Err(RPCError::Unreachable(_)), Some((address, _))) => self.address_book.mark_missed(&self.node, address),
             (Err(_), _) => {}
         }
@@ -174,7 +174,7 @@ impl Network {
 
 /// Waits for an answer until the deadline. If a member is down, returns `Unreachable`, after which
 /// Raft pauses. Other failures have already taken some time.
-async fn answer<T, E: std::error::Error>(
+async fn respond<T, E: std::error::Error>(
     call: impl Future<Output = Result<Response<T>, Status>>,
     option: &RPCOption,
 ) -> Result<T, RpcError<E>> {
@@ -206,7 +206,7 @@ impl RaftNetwork<TypeConfig> for Network {
         };
         let mut client = self.client()?;
         let reply = if request.encoded_len() < LARGE_APPEND_BYTES {
-            answer(client.append_entries(request), &option).await
+            respond(client.append_entries(request), &option).await
         } else {
             let identity = (rpc.vote, rpc.prev_log_id, rpc.entries.last().map(|entry| entry.log_id));
             self.large_append.take_if(|earlier| earlier.identity != identity || earlier.call.is_empty());
@@ -218,7 +218,7 @@ impl RaftNetwork<TypeConfig> for Network {
                 });
                 LargeAppend { identity, call }
             });
-            answer(append.reply(), &option).await
+            respond(append.reply(), &option).await
         };
         self.learn(&reply);
         let reply = reply?;
@@ -240,14 +240,14 @@ impl RaftNetwork<TypeConfig> for Network {
             done: rpc.done,
         };
         let mut client = self.client()?;
-        let reply = answer(client.install_snapshot(request), &option).await;
+        let reply = respond(client.install_snapshot(request), &option).await;
         self.learn(&reply);
         let reply = reply?;
         if let Some(expected) = reply.expected_offset {
             let segment = |offset| SnapshotSegmentId { id: rpc.meta.snapshot_id.clone(), offset };
             let mismatch = SnapshotMismatch { expect: segment(expected), got: segment(rpc.offset) };
-            let refused = RaftError::APIError(InstallSnapshotError::SnapshotMismatch(mismatch));
-            return Err(RemoteError::new(self.target, refused).into());
+            let rejected = RaftError::APIError(InstallSnapshotError::SnapshotMismatch(mismatch));
+            return Err(RemoteError::new(self.target, rejected).into());
         }
         let vote = required_vote(reply.vote.as_ref()).map_err(|e| malformed(&e))?;
         if rpc.done && vote == rpc.vote {
@@ -259,7 +259,7 @@ impl RaftNetwork<TypeConfig> for Network {
     async fn vote(&mut self, rpc: VoteRequest<RaftId>, option: RPCOption) -> Result<VoteResponse<RaftId>, RpcError> {
         let request = vote_request_to_pb(&rpc, self.envelope());
         let mut client = self.client_for_vote()?;
-        let reply = answer(client.vote(request), &option).await;
+        let reply = respond(client.vote(request), &option).await;
         self.learn(&reply);
         let reply = reply?;
         vote_reply_from_pb(&reply).map_err(|e| malformed(&e))

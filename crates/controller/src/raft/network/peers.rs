@@ -62,11 +62,11 @@ impl Peers {
 /// The result of an attempt to connect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Dial {
-    Answered,
+    Connected,
     /// Refused, unreachable or unknown.
-    Refused,
+    Rejected,
     /// Nothing came back in time.
-    Unanswered,
+    NoResponse,
 }
 
 /// Connects to an address to check whether its process is alive. There is no handshake and no login,
@@ -77,8 +77,8 @@ pub(crate) enum Dial {
 pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
     match tokio::time::timeout(timeout, raftsman_net::connect(host, port, &Security::Plaintext)).await {
         Ok(Ok(connection)) => watch(connection).await,
-        Ok(Err(_)) => Dial::Refused,
-        Err(_) => Dial::Unanswered,
+        Ok(Err(_)) => Dial::Rejected,
+        Err(_) => Dial::NoResponse,
     }
 }
 
@@ -86,9 +86,9 @@ pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
 async fn watch(mut connection: Stream) -> Dial {
     let mut first = [0];
     match tokio::time::timeout(WATCHED, connection.read(&mut first)).await {
-        Ok(Ok(0) | Err(_)) => Dial::Refused,
+        Ok(Ok(0) | Err(_)) => Dial::Rejected,
         // The other side sends something, or waits for us.
-        Ok(Ok(_)) | Err(_) => Dial::Answered,
+        Ok(Ok(_)) | Err(_) => Dial::Connected,
     }
 }
 
@@ -107,24 +107,24 @@ mod tests {
         let timeout = Duration::from_secs(10);
         // Only the kernel accepts the connection. That is enough for a process that is stopped or
         // busy.
-        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Answered);
+        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Connected);
         // The same, but then the listener is closed with its connections.
         let (dialled, ()) = tokio::join!(dial("127.0.0.1", port, timeout), async {
             let (_connection, _) = listener.accept().await.unwrap();
             let (_connection, _) = listener.accept().await.unwrap();
             drop(listener);
         });
-        assert_eq!(dialled, Dial::Refused);
-        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Refused);
+        assert_eq!(dialled, Dial::Rejected);
+        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Rejected);
     }
 
     /// Otherwise a controller with many connections would be deposed.
     #[tokio::test]
-    async fn a_controller_that_refuses_further_connections_is_alive() {
+    async fn a_controller_that_rejects_further_connections_is_alive() {
         let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
         let (port, timeout) = (socket.local_addr().unwrap().port(), Duration::from_secs(60));
         let (acceptor, full) = (Acceptor::new("TEST".into(), socket).unwrap(), ControllerLimiter::new(0, timeout));
         tokio::spawn(serve_controller(acceptor, full.into(), tonic::service::Routes::default(), None));
-        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Answered);
+        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Connected);
     }
 }

@@ -97,9 +97,9 @@ impl Quorum {
     /// The address at which a member responds, or else its most likely one.
     pub(in crate::raft) async fn locate(&self, id: RaftId, node: &QuorumNode) -> String {
         let addresses = self.all_addresses_of([node]);
-        let answers = if addresses.len() > 1 { self.describe(addresses).await } else { Vec::new() };
-        let found = answers.into_iter().find(|answer| answer.raft_id == id);
-        found.map_or_else(|| self.address_book.address_of(node), |answer| answer.address)
+        let responses = if addresses.len() > 1 { self.describe(addresses).await } else { Vec::new() };
+        let found = responses.into_iter().find(|response| response.raft_id == id);
+        found.map_or_else(|| self.address_book.address_of(node), |response| response.address)
     }
 
     pub(in crate::raft) async fn describe_seeds(&self) -> Vec<Description> {

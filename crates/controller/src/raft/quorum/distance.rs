@@ -121,7 +121,7 @@ mod tests {
     const MS: Duration = Duration::from_millis(1);
 
     #[test]
-    fn the_quickest_answer_of_the_farthest_controller_counts() {
+    fn the_quickest_response_of_the_farthest_controller_counts() {
         let mut distances = Distances::default();
         assert_eq!(distances.farthest(), Duration::ZERO);
         for round_trip in [900, 240, 260] {

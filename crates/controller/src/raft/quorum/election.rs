@@ -138,7 +138,7 @@ impl Quorum {
 
     async fn is_dead_everywhere(&self, node: &QuorumNode) -> bool {
         for (host, port) in self.address_book.addresses_of(node) {
-            if dial(&host, port, self.with_distance(DIAL_TIMEOUT)).await == Dial::Answered {
+            if dial(&host, port, self.with_distance(DIAL_TIMEOUT)).await == Dial::Connected {
                 return false;
             }
         }

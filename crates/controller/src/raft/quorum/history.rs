@@ -131,13 +131,13 @@ impl Quorum {
         addresses: BTreeSet<String>,
     ) -> io::Result<Vec<Description>> {
         let limit = self.with_distance(ASK_TIMEOUT);
-        let mut answers = Description::collect(&self.peers, addresses, self.checkpoint()?, limit).await;
-        for LogReport { committed, comparison, .. } in answers.iter_mut().map(|answer| &mut answer.log) {
+        let mut responses = Description::collect(&self.peers, addresses, self.checkpoint()?, limit).await;
+        for LogReport { committed, comparison, .. } in responses.iter_mut().map(|response| &mut response.log) {
             if committed.map(|theirs| self.compare_with(theirs)).transpose()? == Some(Comparison::Diverged) {
                 *comparison = Comparison::Diverged;
             }
         }
-        Ok(answers)
+        Ok(responses)
     }
 }
 

@@ -113,7 +113,7 @@ pub(crate) enum Proposal {
         version: u64,
     },
     /// It is not in the log and never will be.
-    Refused,
+    Rejected,
     /// It may or may not be committed.
     Unknown,
 }
@@ -267,7 +267,7 @@ impl Quorum {
                 }
                 Applied::Nothing => Proposal::Unknown,
             },
-            Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Proposal::Refused,
+            Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Proposal::Rejected,
             Ok(Err(error)) => {
                 tracing::warn!(%error, "a metadata entry's outcome is unknown");
                 Proposal::Unknown

@@ -67,11 +67,11 @@ pub(super) struct Own<'a> {
 
 impl Own<'_> {
     /// The other members that share this controller's history.
-    pub fn peers<'a>(&self, answers: &'a [Description]) -> Result<Vec<&'a Description>, Conflict<'a>> {
-        let (same_id, mut peers): (Vec<_>, Vec<_>) = answers
+    pub fn peers<'a>(&self, responses: &'a [Description]) -> Result<Vec<&'a Description>, Conflict<'a>> {
+        let (same_id, mut peers): (Vec<_>, Vec<_>) = responses
             .iter()
-            .filter(|answer| self.cluster_id.is_some() && answer.cluster_id.as_deref() == self.cluster_id)
-            .partition(|answer| answer.raft_id == self.raft_id);
+            .filter(|response| self.cluster_id.is_some() && response.cluster_id.as_deref() == self.cluster_id)
+            .partition(|response| response.raft_id == self.raft_id);
         // The process that is established, and that the other members can reach, keeps running.
         let is_original = |other: &&Description| {
             other.log.process_id != self.log.process_id
@@ -150,7 +150,7 @@ impl Own<'_> {
     }
 
     /// The former members of this re-formed quorum that run release 0.2.0, and so do not stop.
-    pub fn former_members<'a>(&self, answers: &'a [Description]) -> Vec<&'a Description> {
+    pub fn former_members<'a>(&self, responses: &'a [Description]) -> Vec<&'a Description> {
         let is_former = |other: &&Description| {
             let mut ids = other.leader.iter().map(|(id, _)| *id).chain([other.raft_id]);
             other.is_member()
@@ -158,6 +158,6 @@ impl Own<'_> {
                 && !other.log.is_known()
                 && !ids.any(|id| self.log.has_member(id))
         };
-        answers.iter().filter(|_| self.log.reformed_at_ms > 0 && self.has_leader).filter(is_former).collect()
+        responses.iter().filter(|_| self.log.reformed_at_ms > 0 && self.has_leader).filter(is_former).collect()
     }
 }

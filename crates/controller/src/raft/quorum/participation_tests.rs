@@ -48,8 +48,8 @@ fn peer(raft_id: RaftId, end: u64, change: impl FnOnce(&mut LogReport)) -> Descr
     }
 }
 
-fn decide(own: &Own<'_>, answers: &[Description]) -> Result<Participation, &'static str> {
-    own.peers(answers).map(|peers| own.decide(&peers)).map_err(|conflict| match conflict {
+fn decide(own: &Own<'_>, responses: &[Description]) -> Result<Participation, &'static str> {
+    own.peers(responses).map(|peers| own.decide(&peers)).map_err(|conflict| match conflict {
         Conflict::Clone(_) => "clone",
         Conflict::Reformed(_) => "reformed",
         Conflict::Diverged(_) => "diverged",
@@ -69,7 +69,7 @@ fn a_starting_voter_decides_by_what_the_others_report() {
     let released = |raft_id| peer(raft_id, 0, |log| *log = LogReport::default());
     let reformed = peer(4, 5, |log| (log.reformed_at_ms, log.voters) = (9, [4].into()));
     let foreign = Description { cluster_id: Some("other".to_owned()), ..witness(2, 20, 15) };
-    for (what, answers, expected) in [
+    for (what, responses, expected) in [
         ("alone", vec![peer(1, 10, |_| ())], Ok(Unverified)),
         ("only slow", vec![witness(2, 20, 10)], Ok(Full)),
         ("beside release 0.2.0", vec![released(2)], Ok(Full)),
@@ -87,7 +87,7 @@ fn a_starting_voter_decides_by_what_the_others_report() {
         ("one against two", vec![diverged(2, false), diverged(3, false)], Err("diverged")),
         ("against a leader", vec![diverged(2, true)], Err("diverged")),
     ] {
-        assert_eq!(decide(&own(), &answers), expected, "{what}");
+        assert_eq!(decide(&own(), &responses), expected, "{what}");
     }
 }
 
@@ -119,10 +119,10 @@ fn former_members_that_cannot_stop_themselves_are_found() {
         ..peer(id, 0, |log| *log = LogReport::default())
     };
     let foreign = Description { cluster_id: Some("other".to_owned()), ..released(4, 4) };
-    let answers = [released(2, 3), released(13, 1), peer(3, 10, |_| ()), foreign];
+    let responses = [released(2, 3), released(13, 1), peer(3, 10, |_| ()), foreign];
     for (reformed_at_ms, expected) in [(9, &[2][..]), (0, &[])] {
         let log = LogReport { reformed_at_ms, voters: [1].into(), ..log(1, 10) };
-        let former = Own { has_leader: true, log, ..own() }.former_members(&answers);
+        let former = Own { has_leader: true, log, ..own() }.former_members(&responses);
         assert_eq!(former.iter().map(|it| it.raft_id).collect::<Vec<_>>(), expected);
     }
 }

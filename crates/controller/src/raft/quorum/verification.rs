@@ -193,7 +193,7 @@ impl Quorum {
     }
 
     async fn try_verify(&self) -> io::Result<Vec<Description>> {
-        let answers = self.describe_and_compare(self.addresses_to_verify()).await?;
+        let responses = self.describe_and_compare(self.addresses_to_verify()).await?;
         let (binding, node) = (self.identity.binding(), self.address_book.own());
         let membership = self.metrics().borrow().membership_config.membership().clone();
         let own = Own {
@@ -207,14 +207,14 @@ impl Quorum {
             has_waited: self.verification.majority_since.get().is_some_and(|since| since.elapsed() >= GRACE),
             participation: self.participation(),
         };
-        let peers = match own.peers(&answers) {
+        let peers = match own.peers(&responses) {
             Ok(peers) => peers,
             Err(conflict) => {
                 self.report(conflict);
                 return Ok(Vec::new());
             }
         };
-        *self.verification.former_members.lock() = own.former_members(&answers).into_iter().cloned().collect();
+        *self.verification.former_members.lock() = own.former_members(&responses).into_iter().cloned().collect();
         if let Some(leader) = peers.iter().find(|it| it.leader.as_ref().is_some_and(|(id, _)| *id == it.raft_id)) {
             self.verification.is_unlisted.store(!leader.listed.contains(&own.node_id), Ordering::Relaxed);
         }
@@ -238,7 +238,7 @@ impl Quorum {
         if !could_campaign && !own.has_leader && informed.is_none() && is_best {
             self.elect().await;
         }
-        Ok(answers)
+        Ok(responses)
     }
 
     /// Checks a leader's request, which contains these entries, before Raft gets it. Returns the vote
@@ -305,8 +305,8 @@ impl Quorum {
         }
         let (stored, candidate) = (self.metrics().borrow().membership_config.clone(), request.vote.leader_id.node_id);
         let addresses = self.all_addresses_of(stored.membership().get_node(&candidate));
-        let answers = self.describe_and_compare(addresses).await.map_err(|e| e.to_string())?;
-        match answers.iter().any(|it| it.raft_id == candidate && it.log.comparison != Comparison::Compatible) {
+        let responses = self.describe_and_compare(addresses).await.map_err(|e| e.to_string())?;
+        match responses.iter().any(|it| it.raft_id == candidate && it.log.comparison != Comparison::Compatible) {
             true => Err("the candidate lacks committed entries".to_owned()),
             false => Ok(()),
         }

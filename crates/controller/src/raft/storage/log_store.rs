@@ -49,12 +49,12 @@ fn log_key_after(index: u64) -> Vec<u8> {
     index.checked_add(1).map_or_else(|| vec![b'l' + 1], |next| log_key(next, 0))
 }
 
-fn damaged(what: impl std::fmt::Display) -> io::Error {
+fn corrupt(what: impl std::fmt::Display) -> io::Error {
     corruption("log", what)
 }
 
 fn parse_log_key(key: &[u8]) -> io::Result<(u64, u16)> {
-    let wrong = || damaged(format_args!("a key has {} bytes", key.len()));
+    let wrong = || corrupt(format_args!("a key has {} bytes", key.len()));
     let (index, chunk) = key.strip_prefix(b"l").and_then(|rest| rest.split_first_chunk::<8>()).ok_or_else(wrong)?;
     let chunk = chunk.try_into().map_err(|_| wrong())?;
     Ok((u64::from_be_bytes(*index), u16::from_be_bytes(chunk)))
@@ -73,7 +73,7 @@ impl Partial {
     fn take(&mut self, chunk: u16, value: &[u8]) -> io::Result<()> {
         let read = unseal_chunk(self.index, chunk, value)?;
         if chunk != self.next || (chunk > 0 && (read.term, read.count) != (self.term, self.count)) {
-            return Err(damaged(format_args!("the parts of entry {} are inconsistent", self.index)));
+            return Err(corrupt(format_args!("the parts of entry {} are inconsistent", self.index)));
         }
         (self.term, self.count) = (read.term, read.count);
         self.next += 1;
@@ -82,10 +82,10 @@ impl Partial {
     }
 
     fn finish(self) -> io::Result<Entry> {
-        let entry = pb::Entry::decode(self.bytes.as_slice()).map_err(damaged)?;
-        let entry = entry_from_pb(entry).map_err(damaged)?;
+        let entry = pb::Entry::decode(self.bytes.as_slice()).map_err(corrupt)?;
+        let entry = entry_from_pb(entry).map_err(corrupt)?;
         if (entry.log_id.index, entry.log_id.leader_id.term) != (self.index, self.term) {
-            return Err(damaged(format_args!("entry {} says it is {}", self.index, entry.log_id)));
+            return Err(corrupt(format_args!("entry {} says it is {}", self.index, entry.log_id)));
         }
         Ok(entry)
     }
@@ -106,14 +106,14 @@ pub(in crate::raft) fn read_entries(
         let (index, chunk) = parse_log_key(key)?;
         if chunk == 0 {
             if let Some(unfinished) = &partial {
-                return Err(damaged(format_args!("entry {} misses parts", unfinished.index)));
+                return Err(corrupt(format_args!("entry {} misses parts", unfinished.index)));
             }
             partial = Some(Partial { index, term: 0, count: 0, next: 0, bytes: Vec::new() });
         }
         let current = partial
             .as_mut()
             .filter(|p| p.index == index)
-            .ok_or_else(|| damaged(format_args!("entry {index} misses its first part")))?;
+            .ok_or_else(|| corrupt(format_args!("entry {index} misses its first part")))?;
         current.take(chunk, value)?;
         if current.next < current.count {
             return Ok(ControlFlow::Continue(()));
@@ -121,7 +121,7 @@ pub(in crate::raft) fn read_entries(
         let Some(complete) = partial.take() else { return Ok(ControlFlow::Continue(())) };
         total_bytes += complete.bytes.len();
         if let Some(previous) = entries.last().map(|entry| entry.log_id.index).filter(|p| p + 1 != index) {
-            return Err(damaged(format_args!("entry {} is missing", previous + 1)));
+            return Err(corrupt(format_args!("entry {} is missing", previous + 1)));
         }
         entries.push(complete.finish()?);
         Ok(if total_bytes >= max_bytes { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
@@ -135,7 +135,7 @@ pub(in crate::raft) fn read_entries(
     })?;
     match (failure, partial) {
         (Some(error), _) => Err(error),
-        (None, Some(unfinished)) => Err(damaged(format_args!("entry {} misses parts", unfinished.index))),
+        (None, Some(unfinished)) => Err(corrupt(format_args!("entry {} misses parts", unfinished.index))),
         (None, None) => Ok(entries),
     }
 }
@@ -153,7 +153,7 @@ pub(super) fn check_values(store: &dyn MetaStore) -> io::Result<()> {
         let entries = read_entries(store, next.unwrap_or(0), u64::MAX, MAX_READ_BYTES)?;
         let Some((first, last)) = entries.first().zip(entries.last()) else { return Ok(()) };
         if let Some(missing) = next.filter(|next| *next != first.log_id.index) {
-            return Err(damaged(format_args!("entry {missing} is missing")));
+            return Err(corrupt(format_args!("entry {missing} is missing")));
         }
         next = Some(last.log_id.index + 1);
     }
@@ -201,7 +201,7 @@ impl LogStore {
 
     fn read_log_id(&self, key: &[u8]) -> io::Result<Option<LogId>> {
         let Some(sealed) = self.store.get(key)? else { return Ok(None) };
-        let log_id = pb::LogId::decode(unseal(key, &sealed)?).map_err(damaged)?;
+        let log_id = pb::LogId::decode(unseal(key, &sealed)?).map_err(corrupt)?;
         Ok(Some(log_id_from_pb(&log_id)))
     }
 
@@ -320,7 +320,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
         let read = || -> io::Result<Option<Vote>> {
             let Some(sealed) = self.store.get(VOTE)? else { return Ok(None) };
-            let vote = pb::BallotVote::decode(unseal(VOTE, &sealed)?).map_err(damaged)?;
+            let vote = pb::BallotVote::decode(unseal(VOTE, &sealed)?).map_err(corrupt)?;
             Ok(Some(vote_from_pb(&vote)))
         };
         Ok(read().map_err(|e| StorageIOError::read_vote(&e))?)

@@ -41,7 +41,7 @@ use state_machine::StateMachine;
 use store_upgrade::open_store;
 
 /// The folders that a controller has in its metadata directory. Without the first it has no metadata.
-pub const METADATA_FOLDERS: [&str; 2] = [STORE, SNAPSHOTS];
+pub const METADATA_DIRECTORIES: [&str; 2] = [STORE, SNAPSHOTS];
 const STORE: &str = "store";
 const SNAPSHOTS: &str = "snapshots";
 

@@ -30,7 +30,7 @@ const COPY_SUFFIX: &str = "snapshot-copy";
 /// The approximate size of the records in one part.
 const PART_BYTES: usize = 192 << 10;
 
-fn damaged(what: impl std::fmt::Display) -> io::Error {
+fn corrupt(what: impl std::fmt::Display) -> io::Error {
     corruption("snapshot", what)
 }
 
@@ -76,19 +76,19 @@ fn push(bytes: &mut Vec<u8>, message: &impl Message) {
 }
 
 fn pull<M: Message + Default>(bytes: &mut Bytes) -> io::Result<M> {
-    let length = bytes.try_get_u32().map_err(damaged)? as usize;
+    let length = bytes.try_get_u32().map_err(corrupt)? as usize;
     if length > bytes.len() {
-        return Err(damaged("it ends early"));
+        return Err(corrupt("it ends early"));
     }
-    M::decode(bytes.split_to(length)).map_err(damaged)
+    M::decode(bytes.split_to(length)).map_err(corrupt)
 }
 
 /// Checks the checksum and returns the bytes that it covers, without the magic bytes.
 fn checked_body(bytes: &[u8]) -> io::Result<&[u8]> {
-    let body = bytes.strip_prefix(MAGIC).ok_or_else(|| damaged("its header is invalid"))?;
-    let (body, crc) = body.split_last_chunk::<4>().ok_or_else(|| damaged("it ends early"))?;
+    let body = bytes.strip_prefix(MAGIC).ok_or_else(|| corrupt("its header is invalid"))?;
+    let (body, crc) = body.split_last_chunk::<4>().ok_or_else(|| corrupt("it ends early"))?;
     if u32::from_be_bytes(*crc) != crc32c(&[MAGIC, body]) {
-        return Err(damaged("its checksum is wrong"));
+        return Err(corrupt("its checksum is wrong"));
     }
     Ok(body)
 }
@@ -103,7 +103,7 @@ fn open(bytes: &[u8]) -> io::Result<(pb::SnapshotMeta, Bytes)> {
 /// Reads a snapshot's Raft metadata: its last entry and membership.
 pub(in crate::raft) fn decode_meta(bytes: &[u8]) -> io::Result<SnapshotMeta> {
     let (head, _) = open(bytes)?;
-    snapshot_meta_from_pb(&head).map_err(damaged)
+    snapshot_meta_from_pb(&head).map_err(corrupt)
 }
 
 /// Reads a snapshot's Raft metadata and image.
@@ -119,7 +119,7 @@ pub(in crate::raft) fn decode(bytes: &[u8]) -> io::Result<(SnapshotMeta, Metadat
             break;
         }
     }
-    let meta = snapshot_meta_from_pb(&head).map_err(damaged)?;
+    let meta = snapshot_meta_from_pb(&head).map_err(corrupt)?;
     Ok((meta, MetadataImage::from_snapshot(head.metadata_version, records)))
 }
 
@@ -291,12 +291,12 @@ mod tests {
     }
 
     #[test]
-    fn any_damage_is_found() {
+    fn any_corruption_is_found() {
         let bytes = encode(&SnapshotMeta::default(), &MetadataImage::default());
         for position in 0..bytes.len() {
-            let mut damaged = bytes.clone();
-            damaged[position] ^= 0x10;
-            assert!(decode(&damaged).is_err(), "byte {position}");
+            let mut corrupt = bytes.clone();
+            corrupt[position] ^= 0x10;
+            assert!(decode(&corrupt).is_err(), "byte {position}");
             assert!(decode(&bytes[..position]).is_err(), "cut at {position}");
         }
     }

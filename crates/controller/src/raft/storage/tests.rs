@@ -138,7 +138,7 @@ async fn entries_of_any_size_stay_in_sleds_file() {
 }
 
 #[tokio::test]
-async fn what_an_interrupted_start_left_is_no_damage() {
+async fn what_an_interrupted_start_left_is_no_corruption() {
     let home = tempfile::tempdir().unwrap();
     open(&home).log.blocking_append([blank_ent(1, 1, 0), blank_ent(1, 1, 1)]).await.unwrap();
     drop(open(&home));
@@ -246,7 +246,7 @@ async fn a_power_cut_takes_only_what_was_not_acknowledged() {
 
 /// A forgotten vote could be cast again in the same term, which could elect two leaders.
 #[tokio::test]
-async fn a_vote_is_on_the_disk_when_it_is_answered() {
+async fn a_vote_is_on_the_disk_before_it_is_granted() {
     let store = Arc::new(MemoryStore::default());
     let commit = Arc::new(GroupCommit::start(store.clone()).unwrap());
     let mut log = LogStore::new(store.clone(), commit);
@@ -291,7 +291,7 @@ async fn a_record_of_a_newer_release_stops_the_state_machine() {
 }
 
 #[test]
-fn a_store_that_is_damaged_or_not_ours_says_what_to_do() {
+fn a_store_that_is_corrupt_or_not_ours_says_what_to_do() {
     let home = tempfile::tempdir().unwrap();
     drop(open(&home));
     let other_node = Storage::open(home.path(), BrokerId(2), DIRECTORY, None).err().unwrap();
@@ -301,20 +301,20 @@ fn a_store_that_is_damaged_or_not_ours_says_what_to_do() {
     assert!(other_directory.to_string().contains("belongs to directory id"), "{other_directory}");
 
     std::fs::write(home.path().join("store/conf"), b"no configuration of sled's").unwrap();
-    let damaged = Storage::open(home.path(), NODE, DIRECTORY, None).err().unwrap();
-    assert!(matches!(damaged, OpenError::Corrupt { .. }), "{damaged}");
+    let corrupt = Storage::open(home.path(), NODE, DIRECTORY, None).err().unwrap();
+    assert!(matches!(corrupt, OpenError::Corrupt { .. }), "{corrupt}");
 }
 
 #[test]
-fn a_shortage_of_space_or_files_is_not_reported_as_damage() {
+fn a_shortage_of_space_or_files_is_not_reported_as_corruption() {
     for (code, lacks) in [(28, "make some"), (122, "make some"), (24, "limit"), (23, "limit")] {
         let error = OpenError::of(Path::new("/data"), std::io::Error::from_raw_os_error(code));
         let text = error.to_string();
         assert!(text.contains(lacks) && text.contains("Its contents are intact"), "{text}");
         assert!(!text.contains("backup"), "nobody is to move anything away: {text}");
     }
-    let damaged = OpenError::of(Path::new("/data"), std::io::Error::from_raw_os_error(5));
-    assert!(damaged.to_string().contains("backup"), "{damaged}");
+    let corrupt = OpenError::of(Path::new("/data"), std::io::Error::from_raw_os_error(5));
+    assert!(corrupt.to_string().contains("backup"), "{corrupt}");
 }
 
 #[test]

@@ -153,7 +153,7 @@ impl Session {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_broker_registers_is_unfenced_and_is_fenced_when_it_dies() {
-    let quorum = Quorum::patient(1).all_started().await;
+    let quorum = Quorum::long_timeout(1).all_started().await;
     let mut client = quorum.nodes[0].client().await;
     let broker = TcpListener::bind("127.0.0.1:0").unwrap();
     let request = registration(5, 1, broker.local_addr().unwrap().port());
@@ -179,7 +179,7 @@ async fn a_broker_registers_is_unfenced_and_is_fenced_when_it_dies() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn controllers_that_are_not_active_name_the_active_one_but_serve_the_metadata() {
-    let quorum = Quorum::patient(3).all_started().await;
+    let quorum = Quorum::long_timeout(3).all_started().await;
     let active = quorum.active().await;
     let passive = (active + 1) % 3;
     let mut client = quorum.nodes[passive].client().await;
@@ -196,8 +196,8 @@ async fn controllers_that_are_not_active_name_the_active_one_but_serve_the_metad
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn requests_of_another_cluster_are_refused() {
-    let quorum = Quorum::patient(1).all_started().await;
+async fn requests_of_another_cluster_are_rejected() {
+    let quorum = Quorum::long_timeout(1).all_started().await;
     let mut client = quorum.nodes[0].client().await;
     let mut request = registration(1, 1, 9);
     request.sender.as_mut().unwrap().cluster_id = "other".into();

@@ -179,7 +179,7 @@ impl Quorum {
 
     /// Nodes with long election timeouts, so that a busy machine causes no election. A broken
     /// connection still causes one at once.
-    pub fn patient(count: i32) -> Quorum {
+    pub fn long_timeout(count: i32) -> Quorum {
         let mut quorum = Quorum::of(count);
         (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (2_500, 4_000);
         quorum

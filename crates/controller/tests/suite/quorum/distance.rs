@@ -146,7 +146,7 @@ async fn controllers_far_apart_commit_and_replace_a_dead_one() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_entry_that_takes_several_heartbeat_intervals_on_the_link_is_committed() {
-    let mut quorum = Quorum::patient(3);
+    let mut quorum = Quorum::long_timeout(3);
     let _ways = far_apart(&mut quorum, [SLOW; 3]).await;
     let active = tokio::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
     let mut client = quorum.nodes[active].client().await;
@@ -159,7 +159,7 @@ async fn an_entry_that_takes_several_heartbeat_intervals_on_the_link_is_committe
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_voter_that_stalls_during_formation_does_not_lower_the_metadata_level() {
     static STALL_END: OnceLock<Instant> = OnceLock::new();
-    let mut quorum = Quorum::patient(3);
+    let mut quorum = Quorum::long_timeout(3);
     let _ways = far_apart(&mut quorum, [DIRECT, DIRECT, Link { stall: Some(&STALL_END), ..DIRECT }]).await;
     let mut client = quorum.nodes[quorum.until_whole().await].client().await;
     let image = watch(&mut client, |image| image.cluster_id.is_some()).await;

@@ -51,8 +51,8 @@ async fn an_active_controller_without_a_majority_stands_down() {
 
 /// The others may have another leader by then, or be gone.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restarted_active_controller_that_is_alone_refuses_requests_at_once() {
-    let mut quorum = Quorum::patient(3).all_started().await;
+async fn a_restarted_active_controller_that_is_alone_rejects_requests_at_once() {
+    let mut quorum = Quorum::long_timeout(3).all_started().await;
     let active = quorum.until_whole().await;
     for node in &mut quorum.nodes {
         node.stop();
@@ -66,8 +66,8 @@ async fn a_restarted_active_controller_that_is_alone_refuses_requests_at_once() 
         assert_eq!(described.active_controller, None, "it has heard from nobody");
         let sender = Some(pb::Sender { cluster_id: String::new(), broker_id: 1, broker_epoch: 1 });
         let request = client.allocate_producer_ids(pb::AllocateProducerIdsRequest { sender });
-        let refused = tokio::time::timeout(Duration::from_secs(5), request).await.expect("an answer at once");
-        assert_eq!(refused.unwrap_err().code(), tonic::Code::Unavailable);
+        let rejected = tokio::time::timeout(Duration::from_secs(5), request).await.expect("an answer at once");
+        assert_eq!(rejected.unwrap_err().code(), tonic::Code::Unavailable);
     }
     quorum.start((active + 1) % 3);
     quorum.active().await;
@@ -75,7 +75,7 @@ async fn a_restarted_active_controller_that_is_alone_refuses_requests_at_once() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn everything_survives_when_all_stop_and_start_again() {
-    let mut quorum = Quorum::patient(3).all_started().await;
+    let mut quorum = Quorum::long_timeout(3).all_started().await;
     let active = quorum.active().await;
     let mut client = quorum.nodes[active].client().await;
     let epoch = register(&mut client, 1).await;
@@ -102,7 +102,7 @@ async fn everything_survives_when_all_stop_and_start_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_controller_that_is_far_behind_gets_a_snapshot() {
-    let mut quorum = Quorum::patient(3);
+    let mut quorum = Quorum::long_timeout(3);
     quorum.timings.snapshot_after_entries = 20;
     quorum.timings.entries_kept = 5;
     for index in 0..3 {
@@ -142,7 +142,7 @@ async fn a_controller_that_is_far_behind_gets_a_snapshot() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn large_entries_are_soon_in_a_snapshot() {
-    let mut quorum = Quorum::patient(1);
+    let mut quorum = Quorum::long_timeout(1);
     quorum.timings.snapshot_after_bytes = 300;
     quorum.start(0);
     quorum.active().await;

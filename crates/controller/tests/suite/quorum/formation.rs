@@ -110,7 +110,7 @@ async fn a_node_of_another_cluster_stops_and_names_both() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wiped_voter_comes_back_as_a_new_member() {
-    let mut quorum = Quorum::patient(3).all_started().await;
+    let mut quorum = Quorum::long_timeout(3).all_started().await;
     let active = quorum.until_whole().await;
     let lost = (active + 1) % 3;
     quorum.nodes[lost].stop();
@@ -189,7 +189,7 @@ async fn a_voter_moves_with_its_own_list_changed_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_voter_moves_while_its_list_has_an_old_address_of_the_leader() {
-    let mut quorum = Quorum::patient(3).all_started().await;
+    let mut quorum = Quorum::long_timeout(3).all_started().await;
     let active = quorum.until_whole().await;
     let moved = (active + 1) % 3;
     quorum.nodes[moved].stop();
@@ -208,8 +208,8 @@ async fn a_voter_moves_while_its_list_has_an_old_address_of_the_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_second_process_under_a_living_nodes_id_is_refused() {
-    let quorum = Quorum::patient(1).all_started().await;
+async fn a_second_process_under_a_living_nodes_id_is_rejected() {
+    let quorum = Quorum::long_timeout(1).all_started().await;
     let mut double = Node::new(1);
     let bootstrap_servers = vec![(quorum.nodes[0].host.clone(), quorum.nodes[0].port)];
     double.try_start(ControllerConfig { bootstrap_servers, ..double.config() }).unwrap();

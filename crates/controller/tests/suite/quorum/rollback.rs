@@ -33,7 +33,7 @@ async fn change_metadata(quorum: &Quorum, broker_id: i32) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_majority_elects_without_a_timeout_and_in_a_new_term() {
-    let mut quorum = Quorum::patient(3).all_started().await;
+    let mut quorum = Quorum::long_timeout(3).all_started().await;
     let active = quorum.until_whole().await;
     let term = async |node: &Node| node.handle.as_ref().unwrap().metrics().measure().await?.raft.map(|it| it.term);
     let before = term(&quorum.nodes[active]).await;
@@ -51,7 +51,7 @@ async fn a_majority_elects_without_a_timeout_and_in_a_new_term() {
 /// No majority exists without the restored voter, and the leader remembers its longer log.
 #[tokio::test(flavor = "multi_thread")]
 async fn one_of_two_voters_is_restored_while_the_leader_runs() {
-    let mut quorum = Quorum::patient(2).all_started().await;
+    let mut quorum = Quorum::long_timeout(2).all_started().await;
     let restored = 1 - quorum.until_whole().await;
     quorum.nodes[restored].stop();
     take_snapshot(&quorum.nodes[restored]);
@@ -65,7 +65,7 @@ async fn one_of_two_voters_is_restored_while_the_leader_runs() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_outdated_voters_elect_the_newest_log() {
-    let mut quorum = Quorum::patient(3).all_started().await;
+    let mut quorum = Quorum::long_timeout(3).all_started().await;
     quorum.nodes.iter_mut().for_each(Node::stop);
     quorum.nodes[..2].iter().for_each(take_snapshot);
     (0..3).for_each(|index| quorum.start(index));
@@ -84,7 +84,7 @@ async fn two_outdated_voters_elect_the_newest_log() {
 /// The election needs addresses that only a leader can record.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dynamic_quorum_restarts_at_new_addresses() {
-    let mut quorum = Quorum::patient(3).all_started().await;
+    let mut quorum = Quorum::long_timeout(3).all_started().await;
     for node in &mut quorum.nodes {
         node.stop();
         node.move_to_another_address();

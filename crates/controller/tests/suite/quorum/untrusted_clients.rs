@@ -58,7 +58,7 @@ async fn fill(to: SocketAddr, places: usize) -> JoinSet<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn untrusted_clients_fill_the_listeners_and_the_quorum_and_a_broker_go_on() {
-    let mut quorum = Quorum::patient(3);
+    let mut quorum = Quorum::long_timeout(3);
     // Untrusted clients stay as long as they like here: it is their number that is limited.
     quorum.listener_limits = ListenerLimits { max_connections: 64, handshake_timeout: Duration::from_secs(3600) };
     let mut untrusted_clients = Vec::new();
@@ -88,8 +88,8 @@ async fn untrusted_clients_fill_the_listeners_and_the_quorum_and_a_broker_go_on(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_house_has_room_for_the_addresses_of_voters_and_registered_brokers() {
-    let mut quorum = Quorum::patient(1);
+async fn a_full_house_has_space_for_the_addresses_of_voters_and_registered_brokers() {
+    let mut quorum = Quorum::long_timeout(1);
     quorum.listener_limits = ListenerLimits { max_connections: 16, handshake_timeout: Duration::from_secs(3600) };
     quorum.start(0);
     quorum.until_whole().await;

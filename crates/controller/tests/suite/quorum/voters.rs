@@ -177,7 +177,7 @@ async fn a_list_of_voters_is_followed_and_no_request() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long: starts and stops 70 controllers"]
-async fn controllers_that_are_gone_leave_room_for_new_ones() {
+async fn controllers_that_are_gone_leave_space_for_new_ones() {
     let [first, running, _third] = one_and_observers(false).await;
     for id in 4..74 {
         let mut node = Node::new(id);

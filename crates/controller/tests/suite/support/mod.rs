@@ -195,7 +195,7 @@ pub fn registration(broker: i32, start: u8) -> RegisterBroker {
         boot_id: "boot".into(),
         clean_shutdown_epoch: BrokerEpoch::NONE,
         min_insync_replicas: None,
-        damaged: Vec::new(),
+        corrupt: Vec::new(),
         missing: Vec::new(),
         log_durability: Durability::Flushed,
         is_cordoned: false,

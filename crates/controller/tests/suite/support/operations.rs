@@ -29,7 +29,7 @@ pub enum Disks {
 
 #[derive(Debug, Clone)]
 pub enum Op {
-    Register { broker: i32, start: u8, disks: Disks, boot: bool, clean: bool, written: bool, damaged: bool },
+    Register { broker: i32, start: u8, disks: Disks, boot: bool, clean: bool, written: bool, corrupt: bool },
     Unfence(i32),
     Fence(i32),
     Shutdown(i32),
@@ -72,8 +72,8 @@ pub fn op() -> impl Strategy<Value = Op> {
     let replicas = || prop::sample::subsequence(vec![1, 2, 3, 4, 5], 1..4).prop_shuffle();
     prop_oneof![
         5 => (broker(), 0..4u8, disks, flag, flag, flag, prop::bool::weighted(0.2)).prop_map(
-            |(broker, start, disks, boot, clean, written, damaged)| {
-                Op::Register { broker, start, disks, boot, clean, written, damaged }
+            |(broker, start, disks, boot, clean, written, corrupt)| {
+                Op::Register { broker, start, disks, boot, clean, written, corrupt }
             }
         ),
         6 => broker().prop_map(Op::Unfence),
@@ -146,7 +146,7 @@ fn reassignment(world: &World, pick: u8, replicas: Option<Vec<i32>>) -> Option<R
 }
 
 fn register(world: &World, op: &Op) -> Option<Request> {
-    let Op::Register { broker, start, disks, boot, clean, written, damaged } = *op else { return None };
+    let Op::Register { broker, start, disks, boot, clean, written, corrupt } = *op else { return None };
     let mut request = registration(broker, start);
     let (numbers, failed): (&[u8], usize) = match disks {
         Disks::First => (&[0], 0),
@@ -163,9 +163,9 @@ fn register(world: &World, op: &Op) -> Option<Request> {
     if written {
         request.log_durability = Durability::Written;
     }
-    if damaged {
+    if corrupt {
         let ids = world.image.topics.keys();
-        request.damaged = ids.map(|id| TopicIdPartition { topic_id: *id, partition: 0 }).collect();
+        request.corrupt = ids.map(|id| TopicIdPartition { topic_id: *id, partition: 0 }).collect();
     }
     Some(Request::RegisterBroker(request))
 }

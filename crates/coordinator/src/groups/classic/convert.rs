@@ -7,8 +7,8 @@ use raftsman_protocol::messages::consumer_group_records::{
 };
 use raftsman_types::ErrorCode;
 
-use super::join::refused_join;
-use super::sync::refused_sync;
+use super::join::rejected_join;
+use super::sync::rejected_sync;
 use super::{Group, Member, as_millis};
 use crate::groups::consumer_protocol::{self, Partitions};
 use crate::groups::{EventContext, Reply};
@@ -72,11 +72,11 @@ impl Group {
         for member in self.members.values_mut() {
             if let Some(awaiting) = member.awaiting_join.take() {
                 self.joined -= 1;
-                let reply = refused_join(awaiting.version, ErrorCode::RebalanceInProgress, member.id.clone());
+                let reply = rejected_join(awaiting.version, ErrorCode::RebalanceInProgress, member.id.clone());
                 ctx.reply(awaiting.request, Reply::JoinGroup(reply));
             }
             if let Some(request) = member.awaiting_sync.take() {
-                ctx.reply(request, Reply::SyncGroup(refused_sync(ErrorCode::RebalanceInProgress)));
+                ctx.reply(request, Reply::SyncGroup(rejected_sync(ErrorCode::RebalanceInProgress)));
             }
         }
     }

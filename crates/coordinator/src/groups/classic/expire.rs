@@ -1,6 +1,6 @@
 use raftsman_protocol::Str;
 
-use super::{Group, SHORTEST_WAIT};
+use super::{Group, MIN_WAIT};
 use crate::groups::{EventContext, Timer};
 use crate::runtime::Deadlines;
 use crate::{Client, Incident, Missed};
@@ -15,7 +15,7 @@ impl Group {
         let ends = if member.session_ends > now {
             member.session_ends
         } else if member.is_waiting() {
-            now + member.session_timeout.max(SHORTEST_WAIT)
+            now + member.session_timeout.max(MIN_WAIT)
         } else {
             self.expel(ctx, member_id, Missed::Heartbeat);
             self.rebalance_without_member(ctx);

@@ -17,9 +17,9 @@ impl Group {
     pub(crate) fn heartbeat(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &HeartbeatRequest) {
         let error = match self.check_heartbeat(request) {
             Err(error) => error,
-            Ok(answer) => {
+            Ok(response) => {
                 self.touch(ctx, &request.member_id);
-                answer
+                response
             }
         };
         let reply = HeartbeatResponse { error_code: error.code(), ..HeartbeatResponse::default() };

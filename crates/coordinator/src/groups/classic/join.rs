@@ -14,7 +14,7 @@ use crate::runtime::Origin;
 const MEMBER_ID_REQUIRED_FROM: i16 = 4;
 
 /// A JoinGroup that is refused, and the member id to name in the answer.
-pub(super) struct JoinRefusal {
+pub(super) struct JoinRejection {
     error: ErrorCode,
     member_id: Str,
 }
@@ -28,8 +28,11 @@ impl Group {
         request: &JoinGroupRequest,
         random: u128,
     ) {
-        if let Err(refusal) = self.admit(ctx, origin, request, random) {
-            ctx.reply(origin.request, Reply::JoinGroup(refused_join(origin.version, refusal.error, refusal.member_id)));
+        if let Err(rejection) = self.admit(ctx, origin, request, random) {
+            ctx.reply(
+                origin.request,
+                Reply::JoinGroup(rejected_join(origin.version, rejection.error, rejection.member_id)),
+            );
         }
     }
 
@@ -39,14 +42,14 @@ impl Group {
         origin: &Origin,
         request: &JoinGroupRequest,
         random: u128,
-    ) -> Result<(), JoinRefusal> {
-        let refuse = |error| JoinRefusal { error, member_id: request.member_id.clone() };
-        if !self.has_room(request, ctx.config.max_size) {
+    ) -> Result<(), JoinRejection> {
+        let reject = |error| JoinRejection { error, member_id: request.member_id.clone() };
+        if !self.has_space(request, ctx.config.max_size) {
             self.forget_pending(ctx, &request.member_id);
-            return Err(JoinRefusal { error: ErrorCode::GroupMaxSizeReached, member_id: Str::default() });
+            return Err(JoinRejection { error: ErrorCode::GroupMaxSizeReached, member_id: Str::default() });
         }
         if !self.supports(request) {
-            return Err(refuse(ErrorCode::InconsistentGroupProtocol));
+            return Err(reject(ErrorCode::InconsistentGroupProtocol));
         }
         if request.member_id.is_empty() {
             return self.admit_new(ctx, origin, request, random);
@@ -54,18 +57,18 @@ impl Group {
         if self.pending.contains_key(&request.member_id) {
             if request.group_instance_id.is_some() {
                 // Ids are only handed out to dynamic members; a static one never waits for its own.
-                return Err(refuse(ErrorCode::UnknownMemberId));
+                return Err(reject(ErrorCode::UnknownMemberId));
             }
             self.forget_pending(ctx, &request.member_id);
             self.add_member(ctx, request.member_id.detached(), origin, request);
             return Ok(());
         }
-        self.check_member(&request.member_id, request.group_instance_id.as_ref()).map_err(refuse)?;
-        self.join_again(ctx, origin, request).map_err(refuse)
+        self.check_member(&request.member_id, request.group_instance_id.as_ref()).map_err(reject)?;
+        self.join_again(ctx, origin, request).map_err(reject)
     }
 
     /// Whether `group.max.size` (KIP-389) leaves room for the member.
-    fn has_room(&self, request: &JoinGroupRequest, max_size: usize) -> bool {
+    fn has_space(&self, request: &JoinGroupRequest, max_size: usize) -> bool {
         let predecessor = request.group_instance_id.as_ref().and_then(|instance| self.static_members.get(instance));
         let member = self.members.get(predecessor.unwrap_or(&request.member_id));
         match self.state {
@@ -92,7 +95,7 @@ impl Group {
         origin: &Origin,
         request: &JoinGroupRequest,
         random: u128,
-    ) -> Result<(), JoinRefusal> {
+    ) -> Result<(), JoinRejection> {
         if let Some(instance) = &request.group_instance_id {
             let member_id = new_member_id(instance, random);
             match self.static_members.get(instance).cloned() {
@@ -109,7 +112,7 @@ impl Group {
         let until = ctx.now.monotonic + super::member::millis(request.session_timeout_ms);
         ctx.deadlines.set(until, &self.id, Timer::Pending(member_id.clone()));
         self.pending.insert(member_id.clone(), until);
-        Err(JoinRefusal { error: ErrorCode::MemberIdRequired, member_id })
+        Err(JoinRejection { error: ErrorCode::MemberIdRequired, member_id })
     }
 
     fn join_again(
@@ -185,7 +188,7 @@ impl Group {
         if let Some(earlier) = member.awaiting_join.replace(awaiting) {
             // The member asked again on another connection. The first request is answered so that its client may retry.
             self.joined -= 1;
-            let reply = refused_join(earlier.version, ErrorCode::RebalanceInProgress, member.id.clone());
+            let reply = rejected_join(earlier.version, ErrorCode::RebalanceInProgress, member.id.clone());
             ctx.reply(earlier.request, Reply::JoinGroup(reply));
         }
         self.insert_member(member);
@@ -223,7 +226,7 @@ impl Group {
     }
 }
 
-pub(crate) fn refused_join(version: i16, error: ErrorCode, member_id: Str) -> JoinGroupResponse {
+pub(crate) fn rejected_join(version: i16, error: ErrorCode, member_id: Str) -> JoinGroupResponse {
     JoinGroupResponse {
         error_code: error.code(),
         protocol_name: absent_name(version),

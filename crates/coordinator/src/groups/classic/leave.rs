@@ -2,8 +2,8 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberIdentity, MemberResponse};
 use raftsman_types::ErrorCode;
 
-use super::join::refused_join;
-use super::sync::refused_sync;
+use super::join::rejected_join;
+use super::sync::rejected_sync;
 use super::{Group, GroupState};
 use crate::groups::{EventContext, Reply};
 use crate::runtime::Origin;
@@ -22,8 +22,9 @@ impl Group {
             let remove = |group: &mut Group, ctx: &mut EventContext<'_>, member: &MemberIdentity| {
                 group.remove_one(ctx, &member.member_id, member.group_instance_id.as_ref())
             };
-            let answers = request.members.iter().map(|member| answer_to(member, remove(self, ctx, member))).collect();
-            ctx.reply(origin.request, Reply::LeaveGroup(left(ErrorCode::None, answers)));
+            let responses =
+                request.members.iter().map(|member| response_to(member, remove(self, ctx, member))).collect();
+            ctx.reply(origin.request, Reply::LeaveGroup(left(ErrorCode::None, responses)));
         }
         if self.members.len() < before || self.state == GroupState::PreparingRebalance {
             self.rebalance_without_member(ctx);
@@ -62,11 +63,11 @@ impl Group {
         }
         if let Some(awaiting) = member.awaiting_join {
             self.joined -= 1;
-            let reply = refused_join(awaiting.version, ErrorCode::UnknownMemberId, member_id.clone());
+            let reply = rejected_join(awaiting.version, ErrorCode::UnknownMemberId, member_id.clone());
             ctx.reply(awaiting.request, Reply::JoinGroup(reply));
         }
         if let Some(request) = member.awaiting_sync {
-            ctx.reply(request, Reply::SyncGroup(refused_sync(ErrorCode::UnknownMemberId)));
+            ctx.reply(request, Reply::SyncGroup(rejected_sync(ErrorCode::UnknownMemberId)));
         }
         if self.is_leader(member_id) {
             self.leader = self.members.keys().next().cloned();
@@ -87,7 +88,7 @@ pub(crate) fn left(error: ErrorCode, members: Vec<MemberResponse>) -> LeaveGroup
     LeaveGroupResponse { error_code: error.code(), members, ..LeaveGroupResponse::default() }
 }
 
-pub(crate) fn answer_to(member: &MemberIdentity, error: ErrorCode) -> MemberResponse {
+pub(crate) fn response_to(member: &MemberIdentity, error: ErrorCode) -> MemberResponse {
     MemberResponse {
         member_id: member.member_id.clone(),
         group_instance_id: member.group_instance_id.clone(),

@@ -21,19 +21,19 @@ use raftsman_protocol::Str;
 use raftsman_types::{MonotonicTime, WallTime};
 
 pub(crate) use describe::{describe_absent, describe_stored, list_stored};
-pub(crate) use join::{new_member_id, refused_join};
-pub(crate) use leave::{answer_to, left};
+pub(crate) use join::{new_member_id, rejected_join};
+pub(crate) use leave::{left, response_to};
 use member::Member;
 pub(crate) use member::{millis, rebalance_timeout};
 use rebalance::JoinPhase;
 pub(crate) use store::as_millis;
-pub(crate) use sync::refused_sync;
+pub(crate) use sync::rejected_sync;
 
 use crate::groups::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
 use crate::runtime::RequestId;
 
 /// The shortest time a renewed timer waits, so that a client's timeout of zero does not make a busy loop.
-const SHORTEST_WAIT: Duration = Duration::from_millis(1);
+const MIN_WAIT: Duration = Duration::from_millis(1);
 
 /// Kafka's states of a classic group. `Dead` is a group that does not exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, MonotonicTime};
 
-use super::{Group, GroupState, SHORTEST_WAIT};
+use super::{Group, GroupState, MIN_WAIT};
 use crate::Missed;
 use crate::groups::{EventContext, Reply, Timer, consumer_protocol};
 use crate::runtime::Deadlines;
@@ -39,7 +39,7 @@ impl Group {
             return;
         }
         if self.state == GroupState::CompletingRebalance {
-            self.answer_waiting_syncs(ctx, ErrorCode::RebalanceInProgress);
+            self.complete_waiting_syncs(ctx, ErrorCode::RebalanceInProgress);
         }
         self.cancel_sync_timer(ctx);
         let was_empty = self.state == GroupState::Empty;
@@ -114,7 +114,7 @@ impl Group {
         }
         if !self.members.is_empty() && !self.elect_leader() {
             // Only static members are left and none has joined. They keep their place while their sessions last.
-            let timeout = self.rebalance_timeout().max(SHORTEST_WAIT);
+            let timeout = self.rebalance_timeout().max(MIN_WAIT);
             self.set_join_timer(ctx, timeout, None);
             return;
         }

@@ -2,9 +2,9 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use raftsman_types::ErrorCode;
 
-use super::join::refused_join;
+use super::join::rejected_join;
 use super::member::{AwaitingJoin, owned_protocols};
-use super::sync::refused_sync;
+use super::sync::rejected_sync;
 use super::{Group, GroupState};
 use crate::groups::{EventContext, Reply};
 use crate::runtime::Origin;
@@ -29,11 +29,11 @@ impl Group {
         self.count_protocols(&member.protocols, false);
         if let Some(earlier) = member.awaiting_join.take() {
             self.joined -= 1;
-            let reply = refused_join(earlier.version, ErrorCode::FencedInstanceId, old_id.clone());
+            let reply = rejected_join(earlier.version, ErrorCode::FencedInstanceId, old_id.clone());
             ctx.reply(earlier.request, Reply::JoinGroup(reply));
         }
         if let Some(earlier) = member.awaiting_sync.take() {
-            ctx.reply(earlier, Reply::SyncGroup(refused_sync(ErrorCode::FencedInstanceId)));
+            ctx.reply(earlier, Reply::SyncGroup(rejected_sync(ErrorCode::FencedInstanceId)));
         }
         let old_leader = self.leader.clone();
         if self.is_leader(old_id) {

@@ -14,7 +14,7 @@ impl Group {
     /// Answers a member with its assignment, now or when the leader has sent it.
     pub(crate) fn sync(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &SyncGroupRequest) {
         match self.check_sync(origin.version, request) {
-            Err(error) => ctx.reply(origin.request, Reply::SyncGroup(refused_sync(error))),
+            Err(error) => ctx.reply(origin.request, Reply::SyncGroup(rejected_sync(error))),
             Ok(()) => self.await_sync(ctx, origin, request),
         }
     }
@@ -42,12 +42,12 @@ impl Group {
         member.owes_sync = false;
         let earlier = member.awaiting_sync.replace(origin.request);
         if let Some(earlier) = earlier {
-            ctx.reply(earlier, Reply::SyncGroup(refused_sync(ErrorCode::RebalanceInProgress)));
+            ctx.reply(earlier, Reply::SyncGroup(rejected_sync(ErrorCode::RebalanceInProgress)));
         }
         if self.state == GroupState::CompletingRebalance && self.is_leader(&request.member_id) {
             self.assign(ctx, request);
         } else if self.state == GroupState::Stable {
-            self.answer_sync(ctx, &request.member_id);
+            self.respond_to_sync(ctx, &request.member_id);
         }
     }
 
@@ -60,18 +60,18 @@ impl Group {
         self.enter(GroupState::Stable, ctx.now.wall);
         if self.store_members(ctx).is_err() {
             self.enter(GroupState::CompletingRebalance, ctx.now.wall);
-            self.answer_waiting_syncs(ctx, ErrorCode::UnknownServerError);
+            self.complete_waiting_syncs(ctx, ErrorCode::UnknownServerError);
             self.rebalance(ctx);
             return;
         }
         let waiting = self.members.values().filter(|member| member.awaiting_sync.is_some());
         let waiting: Vec<Str> = waiting.map(|member| member.id.clone()).collect();
         for member_id in waiting {
-            self.answer_sync(ctx, &member_id);
+            self.respond_to_sync(ctx, &member_id);
         }
     }
 
-    fn answer_sync(&mut self, ctx: &mut EventContext<'_>, member_id: &str) {
+    fn respond_to_sync(&mut self, ctx: &mut EventContext<'_>, member_id: &str) {
         let Some(member) = self.members.get_mut(member_id) else { return };
         let Some(request) = member.awaiting_sync.take() else { return };
         let reply = SyncGroupResponse {
@@ -85,11 +85,11 @@ impl Group {
     }
 
     /// Answers all waiting members with an error and drops the assignment.
-    pub(super) fn answer_waiting_syncs(&mut self, ctx: &mut EventContext<'_>, error: ErrorCode) {
+    pub(super) fn complete_waiting_syncs(&mut self, ctx: &mut EventContext<'_>, error: ErrorCode) {
         for member in self.members.values_mut() {
             member.assignment = Bytes::new();
             if let Some(request) = member.awaiting_sync.take() {
-                ctx.reply(request, Reply::SyncGroup(refused_sync(error)));
+                ctx.reply(request, Reply::SyncGroup(rejected_sync(error)));
                 member.session_ends = ctx.now.monotonic + member.session_timeout;
             }
         }
@@ -116,6 +116,6 @@ impl Group {
     }
 }
 
-pub(crate) fn refused_sync(error: ErrorCode) -> SyncGroupResponse {
+pub(crate) fn rejected_sync(error: ErrorCode) -> SyncGroupResponse {
     SyncGroupResponse { error_code: error.code(), ..SyncGroupResponse::default() }
 }

@@ -2,7 +2,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 use raftsman_types::{ErrorCode, Uuid};
 
-use super::Refusal;
+use super::Rejection;
 use super::reconcile::owns_only;
 use crate::ClientPattern;
 use crate::groups::CoordinatorConfig;
@@ -20,8 +20,8 @@ pub(in crate::groups) fn check_heartbeat(
     version: i16,
     request: &ConsumerGroupHeartbeatRequest,
     group: Option<&ConsumerGroup>,
-) -> Result<(), Refusal> {
-    let invalid = |message: &str| Err(Refusal::new(ErrorCode::InvalidRequest, message));
+) -> Result<(), Rejection> {
+    let invalid = |message: &str| Err(Rejection::new(ErrorCode::InvalidRequest, message));
     let is_blank = |text: &str| text.trim().is_empty();
     let is_blank_if_set = |text: &Option<Str>| text.as_ref().is_some_and(|text| is_blank(text));
     let epoch = request.member_epoch;
@@ -54,22 +54,22 @@ pub(in crate::groups) fn check_heartbeat(
     let supported: Vec<&str> = config.consumer.assignors.iter().map(|assignor| assignor.name()).collect();
     if let Some(name) = request.server_assignor.as_ref().filter(|name| !supported.contains(&name.as_str())) {
         let message = format!("ServerAssignor {name} is not supported. Supported assignors: {}.", supported.join(", "));
-        return Err(Refusal::new(ErrorCode::UnsupportedAssignor, message));
+        return Err(Rejection::new(ErrorCode::UnsupportedAssignor, message));
     }
     let is_new =
         |pattern: &&Str| !pattern.is_empty() && group.is_none_or(|group| !group.patterns.contains_key(*pattern));
     if let Some(pattern) = request.subscribed_topic_regex.as_ref().filter(is_new) {
         ClientPattern::of_topics(pattern).map_err(|reason| {
             let message = format!("SubscribedTopicRegex `{pattern}` is not a valid regular expression: {reason}.");
-            Refusal::new(ErrorCode::InvalidRegularExpression, message)
+            Rejection::new(ErrorCode::InvalidRegularExpression, message)
         })?;
     }
     Ok(())
 }
 
 /// Checks the epoch of a heartbeat against that of the member in a group of this kind.
-pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_answer: bool) -> Result<(), Refusal> {
-    if epoch == JOINS || epoch == known || epoch < known && lost_answer {
+pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_response: bool) -> Result<(), Rejection> {
+    if epoch == JOINS || epoch == known || epoch < known && lost_response {
         return Ok(());
     }
     let relation = if epoch > known { "greater" } else { "smaller" };
@@ -77,19 +77,19 @@ pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_answer: bool) 
         "The {kind} group member has a {relation} member epoch ({epoch}) than the one known by the group coordinator \
          ({known}). The member must abandon all its partitions and rejoin."
     );
-    Err(Refusal::new(ErrorCode::FencedMemberEpoch, message))
+    Err(Rejection::new(ErrorCode::FencedMemberEpoch, message))
 }
 
 impl Member {
     /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that
     /// lost the answer with the new one, unless it lists partitions that are not assigned to it.
     /// librdkafka lists none in that case.
-    pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&[TopicPartitions]>) -> Result<(), Refusal> {
+    pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&[TopicPartitions]>) -> Result<(), Rejection> {
         let known = self.epoch();
-        let lost_answer = self.current.as_ref().is_some_and(|current| {
+        let lost_response = self.current.as_ref().is_some_and(|current| {
             epoch == current.previous_epoch && (owned.is_none() || owns_only(owned, &current.assigned))
         });
-        check_known_epoch("consumer", epoch, known, lost_answer)
+        check_known_epoch("consumer", epoch, known, lost_response)
     }
 
     /// The error for an epoch that is not the member's. Members of the classic protocol know it as a generation.

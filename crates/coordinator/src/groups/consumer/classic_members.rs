@@ -17,10 +17,10 @@ use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRespons
 use raftsman_types::ErrorCode;
 
 use super::draft::{DecisionInputs, Draft};
-use super::heartbeat::{check_room, follow, is_assignment_due, note, nothing_known, replace};
+use super::heartbeat::{check_space, follow, is_assignment_due, note, nothing_known, replace};
 use super::timers::{MemberOf, Wait};
 use crate::groups::classic::{
-    answer_to, as_millis, left, millis, new_member_id, rebalance_timeout, refused_join, refused_sync,
+    as_millis, left, millis, new_member_id, rebalance_timeout, rejected_join, rejected_sync, response_to,
 };
 use crate::groups::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
 use crate::groups::state::consumer::{ConsumerGroup, Member, MemberState, partitions_of};
@@ -45,7 +45,7 @@ impl Groups {
         random: u128,
     ) {
         let joined = self.admit_classic_member(ctx, origin, request, group, random);
-        let reply = joined.unwrap_or_else(|(error, member_id)| refused_join(origin.version, error, member_id));
+        let reply = joined.unwrap_or_else(|(error, member_id)| rejected_join(origin.version, error, member_id));
         ctx.reply(origin.request, Reply::JoinGroup(reply));
     }
 
@@ -58,10 +58,10 @@ impl Groups {
         random: u128,
     ) -> Result<JoinGroupResponse, (ErrorCode, Str)> {
         // As in Kafka, only a new id is returned with an error.
-        let refuse = |error| (error, Str::default());
+        let reject = |error| (error, Str::default());
         let may_mix = ctx.config.consumer.allows_upgrade || ctx.config.consumer.allows_downgrade;
         let Some(first) = request.protocols.first().filter(|_| may_mix && supports(group, request)) else {
-            return Err(refuse(ErrorCode::InconsistentGroupProtocol));
+            return Err(reject(ErrorCode::InconsistentGroupProtocol));
         };
         let has_id = !request.member_id.is_empty();
         let instance = request.group_instance_id.as_ref();
@@ -74,16 +74,16 @@ impl Groups {
             return Err((ErrorCode::MemberIdRequired, id));
         }
         let subscription = consumer_protocol::subscription(first.metadata.clone())
-            .ok_or_else(|| refuse(ErrorCode::InconsistentGroupProtocol))?;
+            .ok_or_else(|| reject(ErrorCode::InconsistentGroupProtocol))?;
         let image = Arc::clone(&self.image);
         let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &image };
         let mut draft = Draft::of(&request.group_id, Some(group));
         match instance.map(|instance| group.static_member(instance)) {
             Some(Some((holder, _))) if !has_id => replace(&mut draft, holder, &id),
-            Some(Some((holder, _))) if *holder != id => return Err(refuse(ErrorCode::FencedInstanceId)),
-            Some(None) if has_id => return Err(refuse(ErrorCode::UnknownMemberId)),
+            Some(Some((holder, _))) if *holder != id => return Err(reject(ErrorCode::FencedInstanceId)),
+            Some(None) if has_id => return Err(reject(ErrorCode::UnknownMemberId)),
             _ if group.member(&id).is_none() => {
-                check_room(&draft, view).map_err(|refusal| refuse(refusal.code))?;
+                check_space(&draft, view).map_err(|rejection| reject(rejection.code))?;
             }
             _ => {}
         }
@@ -125,7 +125,7 @@ impl Groups {
         request: &SyncGroupRequest,
         group: &ConsumerGroup,
     ) {
-        let reply = self.assignment_of(ctx, origin.version, request, group).unwrap_or_else(refused_sync);
+        let reply = self.assignment_of(ctx, origin.version, request, group).unwrap_or_else(rejected_sync);
         ctx.reply(origin.request, Reply::SyncGroup(reply));
     }
 
@@ -224,10 +224,10 @@ impl Groups {
             self.settle(ctx, draft);
         }
         let errors = found.into_iter().map(|found| found.err().unwrap_or(ErrorCode::None));
-        let mut answers = named.iter().zip(errors).map(|(member, error)| answer_to(member, error));
+        let mut responses = named.iter().zip(errors).map(|(member, error)| response_to(member, error));
         let reply = match names_several {
-            true => left(ErrorCode::None, answers.collect()),
-            false => left(answers.next().map_or(ErrorCode::None, |a| ErrorCode::from_code(a.error_code)), Vec::new()),
+            true => left(ErrorCode::None, responses.collect()),
+            false => left(responses.next().map_or(ErrorCode::None, |a| ErrorCode::from_code(a.error_code)), Vec::new()),
         };
         ctx.reply(origin.request, Reply::LeaveGroup(reply));
     }

@@ -76,7 +76,11 @@ fn assignment(partitions: &Partitions, image: &MetadataImage) -> Assignment {
 }
 
 /// The answer about a group that cannot be described.
-pub(in crate::groups) fn refused_description(group_id: &Str, error: ErrorCode, message: Option<Str>) -> DescribedGroup {
+pub(in crate::groups) fn rejected_description(
+    group_id: &Str,
+    error: ErrorCode,
+    message: Option<Str>,
+) -> DescribedGroup {
     DescribedGroup {
         error_code: error.code(),
         error_message: message,

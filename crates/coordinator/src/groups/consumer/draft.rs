@@ -32,14 +32,14 @@ pub(in crate::groups) struct DecisionInputs<'a> {
 
 /// Why a request is refused. Members of consumer groups are told the reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::groups) struct Refusal {
+pub(in crate::groups) struct Rejection {
     pub code: ErrorCode,
     pub message: String,
 }
 
-impl Refusal {
-    pub fn new(code: ErrorCode, message: impl Into<String>) -> Refusal {
-        Refusal { code, message: message.into() }
+impl Rejection {
+    pub fn new(code: ErrorCode, message: impl Into<String>) -> Rejection {
+        Rejection { code, message: message.into() }
     }
 }
 

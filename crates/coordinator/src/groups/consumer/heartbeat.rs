@@ -9,7 +9,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupMemberMetadataValue;
 use raftsman_types::{ErrorCode, Uuid};
 
-use super::Refusal;
+use super::Rejection;
 use super::draft::{DecisionInputs, Draft};
 use super::hints::AssignmentHints;
 use super::timers::MemberOf;
@@ -42,7 +42,7 @@ pub(in crate::groups) fn beat(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
     beat: MemberHeartbeat<'_>,
-) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
+) -> Result<ConsumerGroupHeartbeatResponse, Rejection> {
     let (request, id) = (beat.request, beat.member_id);
     admit(draft, view, beat)?;
     let before = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
@@ -57,7 +57,7 @@ pub(in crate::groups) fn beat(
     let current = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
     let says_all = request.member_epoch == JOINS
         || request.rebalance_timeout_ms != -1 && request.subscribed_topic_names.is_some() && owned.is_some();
-    let is_given = says_all || before.assigned != current.assigned || has_missed_answer(view, beat, before.epoch);
+    let is_given = says_all || before.assigned != current.assigned || has_missed_response(view, beat, before.epoch);
     Ok(ConsumerGroupHeartbeatResponse {
         member_id: Some(id.clone()),
         member_epoch: current.epoch,
@@ -68,12 +68,12 @@ pub(in crate::groups) fn beat(
 
 /// Whether the member sends an old epoch, or has not listed its new partitions in time. librdkafka drops an answer that is not there when its next heartbeat
 /// is due, and that heartbeat lists no partitions.
-fn has_missed_answer(view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>, epoch: i32) -> bool {
+fn has_missed_response(view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>, epoch: i32) -> bool {
     if beat.request.member_epoch != epoch {
         return true;
     }
-    let answer = beat.hints.timers.last_answer(MemberOf(&beat.request.group_id, beat.member_id));
-    let since = answer.and_then(|answer| answer.unnamed_since);
+    let response = beat.hints.timers.last_response(MemberOf(&beat.request.group_id, beat.member_id));
+    let since = response.and_then(|response| response.unnamed_since);
     beat.request.topic_partitions.is_none() && since.is_some_and(|since| view.now.monotonic >= since + NAMED_WITHIN)
 }
 
@@ -175,7 +175,7 @@ pub(super) fn assignment(held: &Held) -> Assignment {
 }
 
 /// Makes sure that the sender is a member or may become one.
-fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>) -> Result<(), Refusal> {
+fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>) -> Result<(), Rejection> {
     let (request, id) = (beat.request, beat.member_id);
     let owned = request.topic_partitions.as_deref();
     let known = draft.group.member(id);
@@ -184,7 +184,7 @@ fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<
     }
     if let Some(instance) = &request.instance_id {
         let Some((holder, _)) = draft.group.static_member(instance) else {
-            return Err(Refusal::new(ErrorCode::UnknownMemberId, format!("Instance id {instance} is unknown.")));
+            return Err(Rejection::new(ErrorCode::UnknownMemberId, format!("Instance id {instance} is unknown.")));
         };
         if holder != id {
             return Err(fenced(id, instance, holder));
@@ -192,7 +192,7 @@ fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<
     }
     let Some(member) = known else {
         let message = format!("Member {id} is not a member of group {}.", draft.id);
-        return Err(Refusal::new(ErrorCode::UnknownMemberId, message));
+        return Err(Rejection::new(ErrorCode::UnknownMemberId, message));
     };
     member.check_epoch(request.member_epoch, owned)?;
     if request.member_epoch == JOINS && member.epoch() == LEAVES_FOR_NOW {
@@ -203,35 +203,35 @@ fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<
     Ok(())
 }
 
-pub(super) fn fenced(id: &str, instance: &str, holder: &str) -> Refusal {
+pub(super) fn fenced(id: &str, instance: &str, holder: &str) -> Rejection {
     let message = format!("Static member {id} with instance id {instance} was fenced by member {holder}.");
-    Refusal::new(ErrorCode::FencedInstanceId, message)
+    Rejection::new(ErrorCode::FencedInstanceId, message)
 }
 
 /// Lets a member join under an id that the group does not know. It takes the place of a static member that has left for now.
-fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Refusal> {
+fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Rejection> {
     let place = instance.and_then(|instance| draft.group.static_member(instance));
-    let Some((holder, member)) = place else { return check_room(draft, view) };
+    let Some((holder, member)) = place else { return check_space(draft, view) };
     if !member.is_classic() && member.epoch() != LEAVES_FOR_NOW {
         let instance = instance.map_or("", |instance| instance.as_str());
         let message = format!(
             "Static member {id} with instance id {instance} cannot join the group because the instance id is owned by {holder} \
              member."
         );
-        return Err(Refusal::new(ErrorCode::UnreleasedInstanceId, message));
+        return Err(Rejection::new(ErrorCode::UnreleasedInstanceId, message));
     }
     let holder = holder.clone();
     replace(draft, &holder, id);
     Ok(())
 }
 
-pub(super) fn check_room(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Result<(), Refusal> {
+pub(super) fn check_space(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Result<(), Rejection> {
     let max = view.config.consumer.max_size;
     if draft.group.size() < max {
         return Ok(());
     }
     let message = format!("The consumer group has reached its maximum capacity of {max} members.");
-    Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message))
+    Err(Rejection::new(ErrorCode::GroupMaxSizeReached, message))
 }
 
 /// Gives a static member's place and partitions to its next process.

@@ -25,7 +25,7 @@ impl AssignmentHints<'_> {
         if member_id == self.sender {
             return Some(Duration::ZERO);
         }
-        let next = self.timers.last_answer(MemberOf(group_id, member_id))?.pace.next_heartbeat;
+        let next = self.timers.last_response(MemberOf(group_id, member_id))?.pace.next_heartbeat;
         (next + LATE > now).then(|| next.since(now))
     }
 }

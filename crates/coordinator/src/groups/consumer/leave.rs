@@ -3,7 +3,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 };
 use raftsman_types::ErrorCode;
 
-use super::Refusal;
+use super::Rejection;
 use super::draft::Draft;
 use super::heartbeat::fenced;
 use crate::groups::state::consumer::{Current, Held, LEAVES_FOR_NOW, MemberState};
@@ -12,12 +12,12 @@ use crate::groups::state::consumer::{Current, Held, LEAVES_FOR_NOW, MemberState}
 pub(in crate::groups) fn leave(
     draft: &mut Draft<'_>,
     request: &ConsumerGroupHeartbeatRequest,
-) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
+) -> Result<ConsumerGroupHeartbeatResponse, Rejection> {
     let id = &request.member_id;
     if let Some(instance) = &request.instance_id {
         match draft.group.static_member(instance) {
             None => {
-                return Err(Refusal::new(ErrorCode::UnknownMemberId, format!("Instance id {instance} is unknown.")));
+                return Err(Rejection::new(ErrorCode::UnknownMemberId, format!("Instance id {instance} is unknown.")));
             }
             Some((holder, _)) if holder != id => return Err(fenced(id, instance, holder)),
             Some(_) => {}
@@ -25,7 +25,7 @@ pub(in crate::groups) fn leave(
     }
     let Some(member) = draft.group.member(id) else {
         let message = format!("Member {id} is not a member of group {}.", draft.id);
-        return Err(Refusal::new(ErrorCode::UnknownMemberId, message));
+        return Err(Rejection::new(ErrorCode::UnknownMemberId, message));
     };
     if request.member_epoch == LEAVES_FOR_NOW {
         let current = member.current.as_deref().cloned().unwrap_or_default();

@@ -26,9 +26,9 @@ mod topics;
 mod upgrade;
 
 pub(super) use check::{Committer, check_known_epoch};
-pub(super) use describe::refused_description;
-pub(super) use draft::{DecisionInputs, Draft, Refusal};
-pub(super) use serve::{consumer_group, refused_heartbeat};
+pub(super) use describe::rejected_description;
+pub(super) use draft::{DecisionInputs, Draft, Rejection};
+pub(super) use serve::{consumer_group, rejected_heartbeat};
 pub use timers::Wait;
 pub(super) use timers::{MemberOf, MemberTimers};
 pub(super) use topics::hash as hash_topics;

@@ -17,7 +17,7 @@ use super::heartbeat::{MemberHeartbeat, assignment, beat, is_other, wanted_inter
 use super::hints::AssignmentHints;
 use super::leave::leave;
 use super::timers::{MemberOf, Wait};
-use super::{Refusal, upgrade};
+use super::{Rejection, upgrade};
 use crate::groups::classic::Group;
 use crate::groups::state::consumer::{Change, ConsumerGroup, JOINS, Member};
 use crate::groups::{EventContext, Groups, Record, Reply, State, Subscriber};
@@ -34,7 +34,7 @@ pub(in crate::groups) fn consumer_group<'a>(state: &'a State, group_id: &str) ->
 }
 
 /// A heartbeat's answer with an error.
-pub(in crate::groups) fn refused_heartbeat(error: ErrorCode, message: Option<Str>) -> ConsumerGroupHeartbeatResponse {
+pub(in crate::groups) fn rejected_heartbeat(error: ErrorCode, message: Option<Str>) -> ConsumerGroupHeartbeatResponse {
     ConsumerGroupHeartbeatResponse {
         error_code: error.code(),
         error_message: message,
@@ -52,7 +52,8 @@ impl Groups {
         rng: &mut dyn Rng,
     ) {
         let reply = self.take_heartbeat(ctx, origin, request, caller, rng);
-        let reply = reply.unwrap_or_else(|refusal| refused_heartbeat(refusal.code, Some(refusal.message.into())));
+        let reply =
+            reply.unwrap_or_else(|rejection| rejected_heartbeat(rejection.code, Some(rejection.message.into())));
         ctx.reply(origin.request, Reply::ConsumerGroupHeartbeat(Box::new(reply)));
     }
 
@@ -63,7 +64,7 @@ impl Groups {
         request: &ConsumerGroupHeartbeatRequest,
         caller: &Subscriber,
         rng: &mut dyn Rng,
-    ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
+    ) -> Result<ConsumerGroupHeartbeatResponse, Rejection> {
         let group_id = &request.group_id;
         let image = Arc::clone(&self.image);
         let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &image };
@@ -127,8 +128,8 @@ impl Groups {
             return Some(now);
         }
         // Its list may predate an answer that it missed.
-        match self.member_timers.last_answer(MemberOf(&draft.id, member_id)) {
-            Some(answer) => answer.unnamed_since,
+        match self.member_timers.last_response(MemberOf(&draft.id, member_id)) {
+            Some(response) => response.unnamed_since,
             None => named.map(|_| now),
         }
     }
@@ -220,22 +221,22 @@ impl Groups {
     }
 
     /// Starts a consumer group. If there is a classic group of this name, its members come along (KIP-848).
-    fn become_consumer_group(&self, view: DecisionInputs<'_>, group_id: &Str) -> Result<Draft<'static>, Refusal> {
+    fn become_consumer_group(&self, view: DecisionInputs<'_>, group_id: &Str) -> Result<Draft<'static>, Rejection> {
         let mut draft = Draft::of(group_id, None);
         let Some(classic) = self.classic.get(group_id).filter(|classic| classic.is_in_use()) else { return Ok(draft) };
-        let refuse = |why: &str| {
+        let reject = |why: &str| {
             let message = format!("Cannot upgrade classic group {group_id} to consumer group because {why}.");
-            Refusal::new(ErrorCode::GroupIdNotFound, message)
+            Rejection::new(ErrorCode::GroupIdNotFound, message)
         };
         if !view.config.consumer.allows_upgrade {
-            return Err(refuse("online upgrade is disabled"));
+            return Err(reject("online upgrade is disabled"));
         }
-        let changes = upgrade::changes_from(classic, view.image).map_err(refuse)?;
+        let changes = upgrade::changes_from(classic, view.image).map_err(reject)?;
         changes.into_iter().for_each(|change| draft.write(change));
         let (epoch, metadata_hash) = (draft.group.assignment_epoch(), draft.hash(view));
         draft.write(Change::Epoch(Some(ConsumerGroupMetadataValue { epoch, metadata_hash })));
         if draft.group.size() > view.config.consumer.max_size {
-            return Err(refuse("the group size exceeds the consumer group maximum size"));
+            return Err(reject("the group size exceeds the consumer group maximum size"));
         }
         Ok(draft)
     }
@@ -316,8 +317,8 @@ impl Groups {
     }
 }
 
-fn not_found(group_id: &str) -> Refusal {
-    Refusal::new(ErrorCode::GroupIdNotFound, format!("Consumer group {group_id} not found."))
+fn not_found(group_id: &str) -> Rejection {
+    Rejection::new(ErrorCode::GroupIdNotFound, format!("Consumer group {group_id} not found."))
 }
 
 /// The id of a member whose client does not make one itself.

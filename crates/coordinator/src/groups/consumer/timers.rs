@@ -38,12 +38,12 @@ impl From<Wait> for Missed {
 #[derive(Debug, Default)]
 pub(in crate::groups) struct MemberTimers {
     groups: HashMap<Str, BTreeMap<(Str, Wait), MonotonicTime>>,
-    last_answers: HashMap<Str, BTreeMap<Str, LastAnswer>>,
+    last_responses: HashMap<Str, BTreeMap<Str, LastResponse>>,
 }
 
 /// What the coordinator has to remember of its last answer to a member's heartbeat.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::groups) struct LastAnswer {
+pub(in crate::groups) struct LastResponse {
     pub pace: Pace,
     /// When a member of a consumer group was given partitions that it has not named since. It may
     /// have missed that answer.
@@ -82,22 +82,22 @@ impl MemberTimers {
         wanted: Duration,
         configured: Duration,
     ) -> i32 {
-        let pace = Pace::after(self.last_answer(of).map(|answer| answer.pace), now, wanted, configured);
+        let pace = Pace::after(self.last_response(of).map(|response| response.pace), now, wanted, configured);
         let MemberOf(group, member) = of;
-        let answers = self.last_answers.entry(group.clone()).or_default();
-        answers.entry(member.clone()).or_insert(LastAnswer { pace, unnamed_since: None }).pace = pace;
+        let responses = self.last_responses.entry(group.clone()).or_default();
+        responses.entry(member.clone()).or_insert(LastResponse { pace, unnamed_since: None }).pace = pace;
         pace.interval_ms()
     }
 
-    /// Sets [`LastAnswer::unnamed_since`] of a member whose heartbeat was noted.
+    /// Sets [`LastResponse::unnamed_since`] of a member whose heartbeat was noted.
     pub fn note_unnamed(&mut self, MemberOf(group, member): MemberOf<'_>, since: Option<MonotonicTime>) {
-        if let Some(answer) = self.last_answers.get_mut(group).and_then(|answers| answers.get_mut(member)) {
-            answer.unnamed_since = since;
+        if let Some(response) = self.last_responses.get_mut(group).and_then(|responses| responses.get_mut(member)) {
+            response.unnamed_since = since;
         }
     }
 
-    pub fn last_answer(&self, MemberOf(group, member): MemberOf<'_>) -> Option<LastAnswer> {
-        self.last_answers.get(group)?.get(member).copied()
+    pub fn last_response(&self, MemberOf(group, member): MemberOf<'_>) -> Option<LastResponse> {
+        self.last_responses.get(group)?.get(member).copied()
     }
 
     pub fn cancel(&mut self, deadlines: &mut Deadlines<Timer>, MemberOf(group, member): MemberOf<'_>, wait: Wait) {
@@ -116,16 +116,16 @@ impl MemberTimers {
             self.cancel(deadlines, of, wait);
         }
         let MemberOf(group, member) = of;
-        let Some(answers) = self.last_answers.get_mut(group) else { return };
-        answers.remove(member);
-        if answers.is_empty() {
-            self.last_answers.remove(group);
+        let Some(responses) = self.last_responses.get_mut(group) else { return };
+        responses.remove(member);
+        if responses.is_empty() {
+            self.last_responses.remove(group);
         }
     }
 
     /// Forgets everything. The deadlines are dropped elsewhere.
     pub fn clear(&mut self) {
         self.groups.clear();
-        self.last_answers.clear();
+        self.last_responses.clear();
     }
 }

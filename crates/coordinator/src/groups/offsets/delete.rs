@@ -42,7 +42,7 @@ pub(crate) fn decide_delete_offsets(
 }
 
 /// The answer to an OffsetDelete that failed as a whole.
-pub(crate) fn refused_delete(error: ErrorCode) -> OffsetDeleteResponse {
+pub(crate) fn rejected_delete(error: ErrorCode) -> OffsetDeleteResponse {
     OffsetDeleteResponse { error_code: error.code(), ..OffsetDeleteResponse::default() }
 }
 

@@ -5,10 +5,10 @@ mod delete;
 mod expire;
 mod fetch;
 
-pub(crate) use commit::{Keep, decide_commit, refused_commit};
-pub(crate) use delete::{decide_delete_group, decide_delete_offsets, decide_delete_topics, refused_delete};
+pub(crate) use commit::{Keep, decide_commit, rejected_commit};
+pub(crate) use delete::{decide_delete_group, decide_delete_offsets, decide_delete_topics, rejected_delete};
 pub(crate) use expire::{Retention, decide_expiry};
-pub(crate) use fetch::{fetch, fetch_stable, refused_fetch};
+pub(crate) use fetch::{fetch, fetch_stable, rejected_fetch};
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;

@@ -62,7 +62,7 @@ fn assignment(partitions: &Partitions, image: &MetadataImage) -> Assignment {
 }
 
 /// The answer about a group that cannot be described.
-pub(in crate::groups) fn refused_share_description(
+pub(in crate::groups) fn rejected_share_description(
     group_id: &Str,
     error: ErrorCode,
     message: Option<Str>,

@@ -13,7 +13,7 @@ use raftsman_types::{ErrorCode, TopicId, Uuid, WallTime};
 
 use super::assign::{Reader, assign};
 use crate::groups::Record;
-use crate::groups::consumer::{Refusal, hash_topics};
+use crate::groups::consumer::{Rejection, hash_topics};
 use crate::groups::consumer_protocol::Partitions;
 use crate::groups::state::share::{Assigned, ShareChange, ShareGroup, ShareMember};
 use crate::runtime::Origin;
@@ -34,7 +34,7 @@ pub(super) struct Draft<'a> {
 }
 
 /// Checks what does not depend on the group.
-pub(super) fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), Refusal> {
+pub(super) fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), Rejection> {
     let is_blank = |text: &str| text.trim().is_empty();
     let message = if is_blank(&request.member_id) {
         "MemberId can't be empty."
@@ -49,7 +49,7 @@ pub(super) fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), Refusal>
     } else {
         return Ok(());
     };
-    Err(Refusal::new(ErrorCode::InvalidRequest, message))
+    Err(Rejection::new(ErrorCode::InvalidRequest, message))
 }
 
 impl Draft<'_> {
@@ -67,14 +67,14 @@ impl Draft<'_> {
         max_size: usize,
         interval: Duration,
         topics_differ: bool,
-    ) -> Result<Option<Partitions>, Refusal> {
+    ) -> Result<Option<Partitions>, Rejection> {
         let id = &request.member_id;
         match self.group.member(id) {
             Some(member) => member.check_epoch(request.member_epoch)?,
             None if request.member_epoch != JOINS => return Err(unknown(id, &self.id)),
             None if self.group.size() >= max_size => {
                 let message = format!("The share group has reached its maximum capacity of {max_size} members.");
-                return Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message));
+                return Err(Rejection::new(ErrorCode::GroupMaxSizeReached, message));
             }
             None => {}
         }
@@ -114,7 +114,7 @@ impl Draft<'_> {
     }
 
     /// Removes a member. The others get its partitions.
-    pub fn remove(&mut self, member_id: &Str, interval: Duration) -> Result<(), Refusal> {
+    pub fn remove(&mut self, member_id: &Str, interval: Duration) -> Result<(), Rejection> {
         if self.group.member(member_id).is_none() {
             return Err(unknown(member_id, &self.id));
         }
@@ -237,7 +237,7 @@ impl Draft<'_> {
 
 impl ShareMember {
     /// The epoch before is accepted from a member that lost the answer with the new one.
-    fn check_epoch(&self, epoch: i32) -> Result<(), Refusal> {
+    fn check_epoch(&self, epoch: i32) -> Result<(), Rejection> {
         let (known, previous) = (self.epoch(), self.current.as_ref().map_or(0, |current| current.previous_epoch));
         if epoch == JOINS || epoch == known || epoch < known && epoch == previous {
             return Ok(());
@@ -247,10 +247,10 @@ impl ShareMember {
             "The share group member has a {relation} member epoch ({epoch}) than the one known by the group coordinator \
              ({known}). The member must abandon all its partitions and rejoin."
         );
-        Err(Refusal::new(ErrorCode::FencedMemberEpoch, message))
+        Err(Rejection::new(ErrorCode::FencedMemberEpoch, message))
     }
 }
 
-fn unknown(member_id: &str, group_id: &str) -> Refusal {
-    Refusal::new(ErrorCode::UnknownMemberId, format!("Member {member_id} is not a member of group {group_id}."))
+fn unknown(member_id: &str, group_id: &str) -> Rejection {
+    Rejection::new(ErrorCode::UnknownMemberId, format!("Member {member_id} is not a member of group {group_id}."))
 }

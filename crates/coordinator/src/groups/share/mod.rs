@@ -15,6 +15,6 @@ mod serve;
 mod tests;
 mod topics;
 
-pub(super) use describe::refused_share_description;
-pub(super) use serve::{refused_share_heartbeat, share_group};
+pub(super) use describe::rejected_share_description;
+pub(super) use serve::{rejected_share_heartbeat, share_group};
 pub use topics::NewSharePartitions;

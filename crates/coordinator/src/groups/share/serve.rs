@@ -8,8 +8,8 @@ use raftsman_protocol::messages::share_group_heartbeat::{
 use raftsman_types::ErrorCode;
 
 use super::heartbeat::{Draft, LEAVES, check};
-use super::refused_share_description;
-use crate::groups::consumer::{MemberOf, Refusal, Wait};
+use super::rejected_share_description;
+use crate::groups::consumer::{MemberOf, Rejection, Wait};
 use crate::groups::consumer_protocol::Partitions;
 use crate::groups::pace::{calming_interval, settling_interval};
 use crate::groups::state::share::ShareGroup;
@@ -23,7 +23,7 @@ pub(in crate::groups) fn share_group<'a>(state: &'a State, group_id: &str) -> Op
 }
 
 /// A heartbeat's answer with an error.
-pub(in crate::groups) fn refused_share_heartbeat(
+pub(in crate::groups) fn rejected_share_heartbeat(
     error: ErrorCode,
     message: Option<Str>,
 ) -> ShareGroupHeartbeatResponse {
@@ -42,7 +42,8 @@ impl Groups {
         request: &ShareGroupHeartbeatRequest,
     ) {
         let reply = self.take_share_heartbeat(ctx, origin, request);
-        let reply = reply.unwrap_or_else(|refusal| refused_share_heartbeat(refusal.code, Some(refusal.message.into())));
+        let reply =
+            reply.unwrap_or_else(|rejection| rejected_share_heartbeat(rejection.code, Some(rejection.message.into())));
         ctx.reply(origin.request, Reply::ShareGroupHeartbeat(Box::new(reply)));
     }
 
@@ -51,7 +52,7 @@ impl Groups {
         ctx: &mut EventContext<'_>,
         origin: &Origin,
         request: &ShareGroupHeartbeatRequest,
-    ) -> Result<ShareGroupHeartbeatResponse, Refusal> {
+    ) -> Result<ShareGroupHeartbeatResponse, Rejection> {
         check(request)?;
         let (group_id, image) = (&request.group_id, Arc::clone(&self.image));
         let stored = share_group(ctx.state, group_id);
@@ -59,12 +60,12 @@ impl Groups {
             let is_other = self.has_group(ctx.state, group_id);
             if is_other || request.member_epoch != 0 {
                 let what = if is_other { "is not a share group" } else { "not found" };
-                return Err(Refusal::new(ErrorCode::GroupIdNotFound, format!("Group {group_id} {what}.")));
+                return Err(Rejection::new(ErrorCode::GroupIdNotFound, format!("Group {group_id} {what}.")));
             }
         }
         let group = stored.map_or_else(|| Cow::Owned(ShareGroup::default()), Cow::Borrowed);
         let mut draft = Draft { id: group_id.detached(), group, records: Vec::new(), image: &image, now: ctx.now.wall };
-        let answer = ShareGroupHeartbeatResponse {
+        let response = ShareGroupHeartbeatResponse {
             member_id: Some(request.member_id.clone()),
             member_epoch: request.member_epoch,
             ..ShareGroupHeartbeatResponse::default()
@@ -75,7 +76,7 @@ impl Groups {
         if request.member_epoch == LEAVES {
             draft.remove(&request.member_id, assignments)?;
             ctx.write(draft.records);
-            return Ok(answer);
+            return Ok(response);
         }
         let partitions = draft.beat(request, origin, config.max_size, assignments, topics_differ)?;
         let member_id = request.member_id.detached();
@@ -96,7 +97,7 @@ impl Groups {
             member_epoch,
             heartbeat_interval_ms,
             assignment: partitions.map(assignment),
-            ..answer
+            ..response
         })
     }
 
@@ -156,7 +157,7 @@ impl Groups {
                 let is_other = self.has_group(ctx.state, group_id);
                 let what = if is_other { "is not a share group" } else { "not found" };
                 let message = Str::from(format!("Group {group_id} {what}."));
-                refused_share_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
+                rejected_share_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
             }
         };
         ctx.reply(origin.request, Reply::DescribeShareGroup(Box::new(described)));
@@ -172,7 +173,7 @@ impl Groups {
         group_id: &Str,
         change: &ShareTopicsChange,
     ) {
-        let answer = match share_group(ctx.state, group_id) {
+        let response = match share_group(ctx.state, group_id) {
             None if change.added.is_empty() || self.has_group(ctx.state, group_id) => Err(ErrorCode::GroupIdNotFound),
             Some(group) if *change != ShareTopicsChange::default() && !group.is_empty() => {
                 Err(ErrorCode::NonEmptyGroup)
@@ -192,7 +193,7 @@ impl Groups {
                 Ok(reply)
             }
         };
-        ctx.reply(origin.request, Reply::ShareGroupTopics(answer));
+        ctx.reply(origin.request, Reply::ShareGroupTopics(response));
     }
 }
 

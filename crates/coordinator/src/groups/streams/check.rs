@@ -5,7 +5,7 @@ use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeat
 use raftsman_types::ErrorCode;
 
 use super::reconcile::owns_only;
-use crate::groups::consumer::{Committer, Refusal, check_known_epoch};
+use crate::groups::consumer::{Committer, Rejection, check_known_epoch};
 use crate::groups::state::consumer::{JOINS, LEAVES_FOR_NOW};
 use crate::groups::state::streams::{Member, Role, StreamsGroup, Task, Tasks, inputs};
 
@@ -15,8 +15,8 @@ const COMMITS_EPOCHS_FROM: i16 = 9;
 const MAX_TOPICS: usize = 5_000;
 
 /// Checks what does not depend on the group.
-pub(super) fn check_heartbeat(request: &StreamsGroupHeartbeatRequest) -> Result<(), Refusal> {
-    let invalid = |message: &str| Err(Refusal::new(ErrorCode::InvalidRequest, message));
+pub(super) fn check_heartbeat(request: &StreamsGroupHeartbeatRequest) -> Result<(), Rejection> {
+    let invalid = |message: &str| Err(Rejection::new(ErrorCode::InvalidRequest, message));
     let is_blank = |text: &Str| text.trim().is_empty();
     let lists = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
     if is_blank(&request.member_id) {
@@ -60,8 +60,8 @@ pub(super) fn check_heartbeat(request: &StreamsGroupHeartbeatRequest) -> Result<
     request.topology.as_ref().map_or(Ok(()), check_topology)
 }
 
-fn check_topology(topology: &Topology) -> Result<(), Refusal> {
-    let invalid = |message: String| Err(Refusal::new(ErrorCode::StreamsInvalidTopology, message));
+fn check_topology(topology: &Topology) -> Result<(), Rejection> {
+    let invalid = |message: String| Err(Rejection::new(ErrorCode::StreamsInvalidTopology, message));
     let mut names = 0;
     for subtopology in &topology.subtopologies {
         names += subtopology.source_topics.len() + subtopology.repartition_sink_topics.len();
@@ -104,13 +104,13 @@ pub(super) fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
 impl Member {
     /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that
     /// lost the answer with the new one, if it lists only tasks that are assigned to it.
-    pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&Tasks>) -> Result<(), Refusal> {
+    pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&Tasks>) -> Result<(), Rejection> {
         let known = self.epoch();
-        let lost_answer = self
+        let lost_response = self
             .current
             .as_ref()
             .is_some_and(|current| epoch == current.previous_epoch && owns_only(owned, &current.assigned));
-        check_known_epoch("streams", epoch, known, lost_answer)
+        check_known_epoch("streams", epoch, known, lost_response)
     }
 }
 

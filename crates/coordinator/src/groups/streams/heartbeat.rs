@@ -14,7 +14,7 @@ use super::progress::Progress;
 use super::survey::Survey;
 use super::topology::{TOPICS_IN_MESSAGES, TopologyError};
 use super::{Draft, check, describe, endpoints};
-use crate::groups::consumer::{DecisionInputs, Refusal};
+use crate::groups::consumer::{DecisionInputs, Rejection};
 use crate::groups::pace::{calming_interval, settling_interval};
 use crate::groups::state::consumer::{JOINS, LEAVES_FOR_NOW};
 use crate::groups::state::streams::{Change, Current, Held, Member, Role, StreamsGroup, Tasks, of_role};
@@ -73,7 +73,7 @@ pub(super) fn beat(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
     beat: MemberHeartbeat<'_>,
-) -> Result<Taken, Refusal> {
+) -> Result<Taken, Rejection> {
     let (request, id) = (beat.request, &beat.request.member_id.detached());
     let owned = check::owned(request);
     admit(draft, view, request, owned.as_ref())?;
@@ -84,7 +84,7 @@ pub(super) fn beat(
     let known = beat.survey.filter(|survey| survey.has_topology_of(&draft.group));
     let survey = known.map_or_else(|| Arc::new(Survey::of(&draft.group, view.image)), Arc::clone);
     if let Err(TopologyError::Invalid(message)) = &survey.plan {
-        return Err(Refusal::new(ErrorCode::StreamsInvalidTopology, message.as_str()));
+        return Err(Rejection::new(ErrorCode::StreamsInvalidTopology, message.as_str()));
     }
     draft.follow(view, has_changed, &survey);
     let is_behind = draft.group.epoch() > draft.group.assignment_epoch();
@@ -238,7 +238,7 @@ fn admit(
     view: DecisionInputs<'_>,
     request: &StreamsGroupHeartbeatRequest,
     owned: Option<&Tasks>,
-) -> Result<(), Refusal> {
+) -> Result<(), Rejection> {
     let id = &request.member_id;
     if request.member_epoch == JOINS && draft.group.member(id).is_none() {
         return join(draft, view, id, request.instance_id.as_ref());
@@ -254,24 +254,24 @@ fn admit(
 }
 
 /// The sender of a request, if it is a member and nobody else has its `group.instance.id`.
-fn find<'a>(draft: &'a Draft<'_>, id: &Str, instance: Option<&Str>) -> Result<&'a Member, Refusal> {
+fn find<'a>(draft: &'a Draft<'_>, id: &Str, instance: Option<&Str>) -> Result<&'a Member, Rejection> {
     if let Some(instance) = instance {
         let Some((holder, _)) = draft.group.static_member(instance) else {
-            return Err(Refusal::new(ErrorCode::UnknownMemberId, format!("Instance id {instance} is unknown.")));
+            return Err(Rejection::new(ErrorCode::UnknownMemberId, format!("Instance id {instance} is unknown.")));
         };
         if holder != id {
             let message = format!("Static member {id} with instance id {instance} was fenced by member {holder}.");
-            return Err(Refusal::new(ErrorCode::FencedInstanceId, message));
+            return Err(Rejection::new(ErrorCode::FencedInstanceId, message));
         }
     }
     draft.group.member(id).ok_or_else(|| {
         let message = format!("Member {id} is not a member of group {}.", draft.id);
-        Refusal::new(ErrorCode::UnknownMemberId, message)
+        Rejection::new(ErrorCode::UnknownMemberId, message)
     })
 }
 
 /// Lets a member join under an id that the group does not know. It takes the place of a static member that has left for now.
-fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Refusal> {
+fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Rejection> {
     let place = instance.and_then(|instance| draft.group.static_member(instance));
     let Some((holder, member)) = place else {
         let max = view.config.streams.max_size;
@@ -279,12 +279,12 @@ fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Opt
             return Ok(());
         }
         let message = format!("The streams group has reached its maximum capacity of {max} members.");
-        return Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message));
+        return Err(Rejection::new(ErrorCode::GroupMaxSizeReached, message));
     };
     if member.epoch() != LEAVES_FOR_NOW {
         let message =
             format!("Member {id} cannot join the group because its instance id is in use by member {holder}.");
-        return Err(Refusal::new(ErrorCode::UnreleasedInstanceId, message));
+        return Err(Rejection::new(ErrorCode::UnreleasedInstanceId, message));
     }
     let (holder, old, id) = (holder.clone(), member.clone(), id.detached());
     draft.remove_records(&holder);
@@ -304,7 +304,7 @@ fn start_over(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
 pub(super) fn leave(
     draft: &mut Draft<'_>,
     request: &StreamsGroupHeartbeatRequest,
-) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
+) -> Result<StreamsGroupHeartbeatResponse, Rejection> {
     let id = request.member_id.detached();
     let member = find(draft, &id, request.instance_id.as_ref())?;
     if request.member_epoch == LEAVES_FOR_NOW {
@@ -323,7 +323,7 @@ pub(super) fn leave(
 }
 
 /// Notes the topology of a member that joins. A group has one, until all its members are new.
-fn note_topology(draft: &mut Draft<'_>, request: &StreamsGroupHeartbeatRequest) -> Result<bool, Refusal> {
+fn note_topology(draft: &mut Draft<'_>, request: &StreamsGroupHeartbeatRequest) -> Result<bool, Rejection> {
     let Some(asked) = request.topology.as_ref().map(describe::stored_topology) else { return Ok(false) };
     let is_alone = draft.group.members().all(|(id, _)| *id == request.member_id);
     match draft.group.topology.as_deref() {
@@ -331,7 +331,7 @@ fn note_topology(draft: &mut Draft<'_>, request: &StreamsGroupHeartbeatRequest) 
         Some(known) if !is_alone && asked.epoch < known.epoch => return Ok(false),
         Some(_) if !is_alone => {
             let message = "Other members of the group have another topology: stop them before you start instances with a new one.";
-            return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+            return Err(Rejection::new(ErrorCode::InvalidRequest, message));
         }
         _ => {}
     }

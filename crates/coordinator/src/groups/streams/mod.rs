@@ -24,9 +24,9 @@ mod soft;
 mod survey;
 mod topology;
 
-pub(super) use describe::refused_description;
+pub(super) use describe::rejected_description;
 pub(super) use draft::Draft;
 pub(super) use outdated::decide_outdated_tasks;
-pub(super) use serve::{refused_heartbeat, streams_group};
+pub(super) use serve::{rejected_heartbeat, streams_group};
 pub(super) use soft::SoftState;
 pub use soft::TopicsToCreate;

@@ -11,8 +11,8 @@ use raftsman_types::ErrorCode;
 
 use super::check::check_heartbeat;
 use super::heartbeat::{MemberHeartbeat, beat, leave, report_forbidden, shutdown_status};
-use super::{Draft, TopicsToCreate, refused_description};
-use crate::groups::consumer::{DecisionInputs, MemberOf, Refusal, Wait, consumer_group};
+use super::{Draft, TopicsToCreate, rejected_description};
+use crate::groups::consumer::{DecisionInputs, MemberOf, Rejection, Wait, consumer_group};
 use crate::groups::state::consumer::JOINS;
 use crate::groups::state::streams::{Member, StreamsGroup};
 use crate::groups::{Call, EventContext, Groups, Record, Reply, State, Subscriber};
@@ -25,7 +25,7 @@ pub(in crate::groups) fn streams_group<'a>(state: &'a State, group_id: &str) -> 
 }
 
 /// A heartbeat's answer with an error.
-pub(in crate::groups) fn refused_heartbeat(error: ErrorCode, message: Option<Str>) -> StreamsGroupHeartbeatResponse {
+pub(in crate::groups) fn rejected_heartbeat(error: ErrorCode, message: Option<Str>) -> StreamsGroupHeartbeatResponse {
     StreamsGroupHeartbeatResponse {
         error_code: error.code(),
         error_message: message,
@@ -54,9 +54,10 @@ impl Groups {
         let taken = match check_heartbeat(request) {
             Ok(()) if request.member_epoch < JOINS => self.leave_streams_group(ctx, request),
             Ok(()) => self.take_streams_heartbeat(ctx, origin, request, creator),
-            Err(refusal) => Err(refusal),
+            Err(rejection) => Err(rejection),
         };
-        let reply = taken.unwrap_or_else(|refusal| refused_heartbeat(refusal.code, Some(refusal.message.into())));
+        let reply =
+            taken.unwrap_or_else(|rejection| rejected_heartbeat(rejection.code, Some(rejection.message.into())));
         ctx.reply(origin.request, Reply::StreamsGroupHeartbeat(Box::new(reply)));
     }
 
@@ -66,7 +67,7 @@ impl Groups {
         origin: &Origin,
         request: &StreamsGroupHeartbeatRequest,
         creator: &Subscriber,
-    ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
+    ) -> Result<StreamsGroupHeartbeatResponse, Rejection> {
         let (group_id, now) = (&request.group_id, ctx.now.monotonic);
         let image = Arc::clone(&self.image);
         let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &image };
@@ -131,14 +132,17 @@ impl Groups {
     }
 
     /// A new group needs a name that no other group has, except for offsets, or an empty classic group.
-    fn check_name_is_free(&self, state: &State, request: &StreamsGroupHeartbeatRequest) -> Result<(), Refusal> {
+    fn check_name_is_free(&self, state: &State, request: &StreamsGroupHeartbeatRequest) -> Result<(), Rejection> {
         let group_id = &request.group_id;
         let stored = state.group(group_id);
         let is_taken = self.classic.get(group_id).is_some_and(|classic| classic.is_in_use())
             || consumer_group(state, group_id).is_some()
             || stored.is_some_and(|stored| stored.share.is_some());
         if is_taken {
-            return Err(Refusal::new(ErrorCode::GroupIdNotFound, format!("Group {group_id} is not a streams group.")));
+            return Err(Rejection::new(
+                ErrorCode::GroupIdNotFound,
+                format!("Group {group_id} is not a streams group."),
+            ));
         }
         if request.member_epoch == JOINS { Ok(()) } else { Err(not_found(group_id)) }
     }
@@ -147,7 +151,7 @@ impl Groups {
         &mut self,
         ctx: &mut EventContext<'_>,
         request: &StreamsGroupHeartbeatRequest,
-    ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
+    ) -> Result<StreamsGroupHeartbeatResponse, Rejection> {
         let group_id = &request.group_id;
         let group = streams_group(ctx.state, group_id).ok_or_else(|| not_found(group_id))?;
         let mut draft = Draft::of(group_id, Some(group)).in_cluster(&self.image);
@@ -253,7 +257,7 @@ impl Groups {
                 let exists = self.has_group(ctx.state, group_id);
                 let what = if exists { "is not a streams group" } else { "not found" };
                 let message = Str::from(format!("Group {group_id} {what}."));
-                refused_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
+                rejected_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
             }
         };
         ctx.reply(origin.request, Reply::DescribeStreamsGroup(Box::new(described)));
@@ -280,6 +284,6 @@ impl Member {
     }
 }
 
-fn not_found(group_id: &str) -> Refusal {
-    Refusal::new(ErrorCode::GroupIdNotFound, format!("Streams group {group_id} not found."))
+fn not_found(group_id: &str) -> Rejection {
+    Rejection::new(ErrorCode::GroupIdNotFound, format!("Streams group {group_id} not found."))
 }

@@ -10,7 +10,7 @@ use super::progress::Progress;
 use super::survey::Survey;
 
 /// How long the group waits for the result of creating internal topics before it asks again.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before internal topics are asked for again.
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -53,7 +53,7 @@ impl SoftState {
     pub(super) fn may_create(&mut self, now: MonotonicTime) -> bool {
         let may_create = now >= self.next_creation;
         if may_create {
-            self.next_creation = now + ANSWER_TIMEOUT;
+            self.next_creation = now + RESPONSE_TIMEOUT;
         }
         may_create
     }

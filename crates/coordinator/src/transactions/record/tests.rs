@@ -152,7 +152,7 @@ fn every_state_of_kafka_loads() {
 }
 
 #[test]
-fn later_kinds_and_damage_are_errors() {
+fn later_kinds_and_corruption_are_errors() {
     assert_eq!(Record::decode(Bytes::from_static(&[0, 1, 0, 0]), None), Err(RecordError::UnknownType(1)));
     let tombstone = Record { id: "t".into(), value: None, omits_tags: false };
     assert_eq!(Record::decode(Bytes::from_static(ID), None), Ok(Some(tombstone)));

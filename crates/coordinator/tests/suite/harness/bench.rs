@@ -44,7 +44,7 @@ impl TryRng for CountingRng {
 #[derive(Debug)]
 pub enum RequestOutcome<M: Machine> {
     Reply(Box<M::Reply>),
-    Refused(ErrorCode),
+    Rejected(ErrorCode),
 }
 
 /// An effect that is visible outside the shard.
@@ -52,7 +52,7 @@ pub enum RequestOutcome<M: Machine> {
 pub enum Seen<M: Machine> {
     Wrote(M::Record),
     NotWritten(M::Record),
-    Answered(RequestId, RequestOutcome<M>),
+    Responded(RequestId, RequestOutcome<M>),
     /// Another broker is asked: the call with this index.
     Called(usize),
     Reloaded,
@@ -71,7 +71,7 @@ pub struct Bench<M: Machine> {
     pub config: Arc<M::Config>,
     pub log: Vec<Entry<M::Record>>,
     pub commits: bool,
-    pub refuse_next: Option<ErrorCode>,
+    pub reject_next: Option<ErrorCode>,
     /// Requests to other brokers that are not answered yet.
     pub calls: Vec<M::Call>,
     /// The cluster's topics, and settings of groups.
@@ -92,7 +92,7 @@ impl<M: Machine> Bench<M> {
             config,
             log: Vec::new(),
             commits: true,
-            refuse_next: None,
+            reject_next: None,
             calls: Vec::new(),
             image: Arc::default(),
             max_record_bytes: usize::MAX,
@@ -113,18 +113,18 @@ impl<M: Machine> Bench<M> {
     }
 
     /// Sends a request that must be answered at once.
-    pub fn answer(&mut self, version: i16, client_id: &'static str, request: &M::Request) -> M::Reply {
+    pub fn respond(&mut self, version: i16, client_id: &'static str, request: &M::Request) -> M::Reply {
         let (id, seen) = self.ask(version, client_id, request);
-        let answer = seen.into_iter().find_map(|seen| match seen {
-            Seen::Answered(answered, RequestOutcome::Reply(reply)) if answered == id => Some(*reply),
+        let response = seen.into_iter().find_map(|seen| match seen {
+            Seen::Responded(responded, RequestOutcome::Reply(reply)) if responded == id => Some(*reply),
             _ => None,
         });
-        answer.unwrap_or_else(|| panic!("{request:?} was not answered at once"))
+        response.unwrap_or_else(|| panic!("{request:?} was not answered at once"))
     }
 
     /// Delivers the result of a call.
-    pub fn answer_call(&mut self, answer: M::CallResult) -> Vec<Seen<M>> {
-        self.step(Event::CallResult(answer))
+    pub fn respond_to_call(&mut self, response: M::CallResult) -> Vec<Seen<M>> {
+        self.step(Event::CallResult(response))
     }
 
     /// Lets time pass, stopping at each deadline.
@@ -256,9 +256,11 @@ impl<M: Machine> Bench<M> {
                     self.calls.push(call);
                 }
                 Effect::Reply { request, reply } => {
-                    seen.push(Seen::Answered(request, RequestOutcome::Reply(Box::new(reply))))
+                    seen.push(Seen::Responded(request, RequestOutcome::Reply(Box::new(reply))))
                 }
-                Effect::Refuse { request, error } => seen.push(Seen::Answered(request, RequestOutcome::Refused(error))),
+                Effect::Reject { request, error } => {
+                    seen.push(Seen::Responded(request, RequestOutcome::Rejected(error)))
+                }
                 Effect::Report(incident) => self.incidents.push(incident),
             }
         }
@@ -271,7 +273,7 @@ impl<M: Machine> Bench<M> {
         records: &[M::Record],
         seen: &mut Vec<Seen<M>>,
     ) {
-        if let Some(error) = self.refuse_next.take() {
+        if let Some(error) = self.reject_next.take() {
             seen.extend(records.iter().cloned().map(Seen::NotWritten));
             seen.extend(self.step(Event::NotAppended(error)));
             return;

@@ -213,8 +213,8 @@ pub fn show(seen: &Seen) -> String {
     let text = match seen {
         Seen::Wrote(record) => format!("write {}", show_record(record)),
         Seen::NotWritten(record) => format!("refused write {}", show_record(record)),
-        Seen::Answered(request, RequestOutcome::Refused(error)) => format!("#{} refused {error}", request.0),
-        Seen::Answered(request, RequestOutcome::Reply(reply)) => format!("#{} {}", request.0, show_reply(reply)),
+        Seen::Responded(request, RequestOutcome::Rejected(error)) => format!("#{} refused {error}", request.0),
+        Seen::Responded(request, RequestOutcome::Reply(reply)) => format!("#{} {}", request.0, show_reply(reply)),
         Seen::Called(_) => "call".to_owned(),
         Seen::Reloaded => "reloaded".to_owned(),
     };

@@ -77,7 +77,7 @@ fn run<M: Scripted>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Ve
         }
         "settle" => bench.commit(),
         "refuse-next" => {
-            bench.refuse_next = Some(code(&line.subject));
+            bench.reject_next = Some(code(&line.subject));
             Vec::new()
         }
         "abandon" => bench.abandon(code(&line.subject)),

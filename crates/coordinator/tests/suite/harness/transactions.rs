@@ -50,22 +50,22 @@ impl Scripted for Transactions {
         }
         let is_asked = |call: &Call| matches!(call, Call::ProducerId(_)) == (line.verb == "id");
         let oldest = bench.calls.iter().position(is_asked).unwrap_or_else(|| panic!("nothing waits for {}", line.verb));
-        let answer = match (line.verb.as_str(), bench.calls.remove(oldest)) {
+        let response = match (line.verb.as_str(), bench.calls.remove(oldest)) {
             ("id", Call::ProducerId(id)) => {
                 CallResult::ProducerId(id, line.subject.parse().map(ProducerId).map_err(|_| code(&line.subject)))
             }
             ("marked", Call::Markers(markers)) => marked(markers, &failures(line)),
             (unknown, _) => panic!("{unknown} is no command"),
         };
-        bench.answer_call(answer)
+        bench.respond_to_call(response)
     }
 
     fn show(bench: &BenchOf<Transactions>, seen: &SeenOf<Transactions>) -> String {
         match seen {
             SeenOf::Wrote(record) => format!("write {}", show_record(record)),
             SeenOf::NotWritten(record) => format!("refused write {}", show_record(record)),
-            SeenOf::Answered(request, RequestOutcomeOf::Refused(error)) => format!("#{} refused {error}", request.0),
-            SeenOf::Answered(request, RequestOutcomeOf::Reply(reply)) => {
+            SeenOf::Responded(request, RequestOutcomeOf::Rejected(error)) => format!("#{} refused {error}", request.0),
+            SeenOf::Responded(request, RequestOutcomeOf::Reply(reply)) => {
                 format!("#{} {}", request.0, show_reply(reply))
             }
             SeenOf::Called(index) => bench.calls.get(*index).map_or("call".to_owned(), show_call),

@@ -95,7 +95,7 @@ impl Machine for Errands {
 
     fn replayed(&mut self, _record: &Errand, _deadlines: &mut Deadlines<SendAgain>) {}
 
-    fn refused(&mut self, ctx: &mut EventContext<'_, Errands>, name: &Str) -> Vec<RequestId> {
+    fn rejected(&mut self, ctx: &mut EventContext<'_, Errands>, name: &Str) -> Vec<RequestId> {
         if ctx.state.get(name) == Some(&Progress::Sent) {
             ctx.deadlines.set(ctx.now.monotonic, name, SendAgain);
         }

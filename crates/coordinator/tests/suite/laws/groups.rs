@@ -40,7 +40,7 @@ impl TestedMachine for Groups {
         lines.into_iter().fold(MetadataImage::default(), change)
     }
 
-    fn answer(call: Call, fails: bool) -> groups::CallResult {
+    fn respond(call: Call, fails: bool) -> groups::CallResult {
         match call {
             Call::CreateTopics(asked) => {
                 let failure = fails.then(|| "no broker has room".to_owned());
@@ -155,7 +155,7 @@ impl Witness<Groups> for Leaders {
             self.check_kinds(record);
         }
         match seen {
-            Seen::Answered(id, RequestOutcome::Reply(reply)) => self.check_leader(*id, reply),
+            Seen::Responded(id, RequestOutcome::Reply(reply)) => self.check_leader(*id, reply),
             Seen::Wrote(Record::Group { group, value: None }) => {
                 *self.deaths.entry(group.to_string()).or_default() += 1;
             }

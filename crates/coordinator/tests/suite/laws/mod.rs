@@ -10,7 +10,7 @@
 
 mod errands;
 mod groups;
-mod kafkas_answers;
+mod kafkas_responses;
 mod transaction_state;
 mod transactions;
 
@@ -35,7 +35,7 @@ trait TestedMachine: Machine {
     /// Requests with their versions. They use few names, so that they interact.
     fn requests() -> BoxedStrategy<(i16, Self::Request)>;
     /// What another broker answers. If `fails`, it cannot do all that it was asked.
-    fn answer(call: Self::Call, fails: bool) -> Self::CallResult;
+    fn respond(call: Self::Call, fails: bool) -> Self::CallResult;
     /// The metadata that the machine is told first.
     fn image() -> MetadataImage {
         MetadataImage::default()
@@ -59,10 +59,10 @@ enum Step<R> {
     Ask(i16, R),
     Pass { ms: u64 },
     HoldCommits(bool),
-    RefuseNext(ErrorCode),
+    RejectNext(ErrorCode),
     TopicDeleted(&'static str),
     EndTransaction(ProducerId, TransactionEnd),
-    AnswerCall { fails: bool },
+    RespondToCall { fails: bool },
     Reload,
 }
 
@@ -75,10 +75,10 @@ where
     prop_oneof![
         30 => M::requests().prop_map(|(version, request)| Step::Ask(version, request)),
         4 => prop_oneof![Just(10), Just(3_000), Just(11_000), Just(700_000_000)].prop_map(|ms| Step::Pass { ms }),
-        6 => prop::bool::weighted(0.2).prop_map(|fails| Step::AnswerCall { fails }),
+        6 => prop::bool::weighted(0.2).prop_map(|fails| Step::RespondToCall { fails }),
         2 => (producer(), end).prop_map(|(producer, end)| Step::EndTransaction(producer.id, end)),
         2 => any::<bool>().prop_map(Step::HoldCommits),
-        1 => error.prop_map(Step::RefuseNext),
+        1 => error.prop_map(Step::RejectNext),
         1 => prop_oneof![Just("t"), Just("u")].prop_map(Step::TopicDeleted),
         1 => Just(Step::Reload),
     ]
@@ -111,14 +111,14 @@ impl<M: TestedMachine> Trial<M> {
                 bench.commits = !hold;
                 if *hold { Vec::new() } else { bench.commit() }
             }
-            Step::RefuseNext(error) => {
-                bench.refuse_next = Some(*error);
+            Step::RejectNext(error) => {
+                bench.reject_next = Some(*error);
                 Vec::new()
             }
             Step::TopicDeleted(name) => bench.delete_topics(&[DeletedTopic { name: (*name).into(), id: Uuid::ZERO }]),
             Step::EndTransaction(producer, end) => bench.end_transaction(*producer, *end),
-            Step::AnswerCall { fails } => match bench.calls.pop() {
-                Some(call) => bench.answer_call(M::answer(call, *fails)),
+            Step::RespondToCall { fails } => match bench.calls.pop() {
+                Some(call) => bench.respond_to_call(M::respond(call, *fails)),
                 None => Vec::new(),
             },
             Step::Reload => {
@@ -137,7 +137,7 @@ impl<M: TestedMachine> Trial<M> {
 
     fn take(&mut self, seen: &[SeenOf<M>]) {
         for seen in seen {
-            if let SeenOf::Answered(id, _) = seen {
+            if let SeenOf::Responded(id, _) = seen {
                 assert!(self.open.remove(id), "{id:?} was answered twice, or never asked");
             }
             self.witness.saw(seen);
@@ -185,7 +185,7 @@ impl TestedMachine for Errands {
         request.prop_map(|request| (0, request)).boxed()
     }
 
-    fn answer(name: Str, _fails: bool) -> (Str, i32) {
+    fn respond(name: Str, _fails: bool) -> (Str, i32) {
         (name, 100)
     }
 }

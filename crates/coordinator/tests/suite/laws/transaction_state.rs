@@ -29,7 +29,7 @@ impl TestedMachine for Transactions {
         request.boxed()
     }
 
-    fn answer(call: Call, fails: bool) -> CallResult {
+    fn respond(call: Call, fails: bool) -> CallResult {
         match call {
             Call::ProducerId(id) if fails => CallResult::ProducerId(id, Err(ErrorCode::CoordinatorNotAvailable)),
             // Each transactional id always gets the same producer id, even after it was forgotten.
@@ -52,7 +52,7 @@ impl TestedMachine for Transactions {
         // The longest timeout, and a few pauses.
         for ms in [60_000, 2_000, 2_000] {
             while let Some(call) = bench.calls.pop() {
-                seen.extend(bench.answer_call(Transactions::answer(call, false)));
+                seen.extend(bench.respond_to_call(Transactions::respond(call, false)));
             }
             seen.extend(bench.pass_to(bench.now_ms() + ms).into_iter().flat_map(|(_, seen)| seen));
         }
@@ -107,7 +107,7 @@ impl Witness<Transactions> for Rules {
     fn saw(&mut self, seen: &SeenOf<Transactions>) {
         match seen {
             SeenOf::Wrote(record) => self.check_change(record),
-            SeenOf::Answered(id, RequestOutcomeOf::Reply(reply)) => match &**reply {
+            SeenOf::Responded(id, RequestOutcomeOf::Reply(reply)) => match &**reply {
                 Reply::InitProducerId(init) if init.error_code == 0 => {
                     self.check_owner(*id, producer(init.producer_id, init.producer_epoch));
                 }
@@ -175,19 +175,19 @@ fn markers_of_the_last_transaction_do_not_end_the_next_one() {
     let mut bench = BenchOf::<Transactions>::new(Transactions::config());
     ask(&mut bench, "init t");
     let id = bench.calls.pop().expect("a call for an id");
-    bench.answer_call(Transactions::answer(id, false));
+    bench.respond_to_call(Transactions::respond(id, false));
     let mut late = None;
     for epoch in 0..2 {
         ask(&mut bench, &format!("add t producer=1.{epoch} partitions=a-0"));
         ask(&mut bench, &format!("commit t producer=1.{epoch}"));
         assert_eq!(status(&bench), Status::Ending(TransactionEnd::Committed));
         if let Some(late) = late.take() {
-            bench.answer_call(late);
+            bench.respond_to_call(late);
             assert_eq!(status(&bench), Status::Ending(TransactionEnd::Committed));
         }
         let Some(Call::Markers(markers)) = bench.calls.pop() else { panic!("a call for markers") };
         late = Some(marked(markers.clone(), &[]));
-        bench.answer_call(marked(markers, &[]));
+        bench.respond_to_call(marked(markers, &[]));
         assert_eq!(status(&bench), Status::Ended(TransactionEnd::Committed));
     }
 }

@@ -14,7 +14,7 @@ fn bench() -> BenchOf<Errands> {
 }
 
 fn set(bench: &mut BenchOf<Errands>, result: i32, producer: TransactionalProducer) {
-    assert_eq!(bench.answer(0, "c", &Request::Set("a".into(), result, producer)), Some(result));
+    assert_eq!(bench.respond(0, "c", &Request::Set("a".into(), result, producer)), Some(result));
 }
 
 fn result(bench: &BenchOf<Errands>) -> Option<Progress> {
@@ -30,9 +30,9 @@ fn another_broker_is_asked_once_the_reason_is_committed() {
     bench.commit();
     assert_eq!(bench.calls.pop().as_deref(), Some("a"));
     bench.commits = true;
-    let seen = bench.answer_call(("a".into(), 7));
-    let is_answer = |seen: &SeenOf<Errands>| matches!(seen, SeenOf::Answered(to, RequestOutcomeOf::Reply(reply)) if *to == id && **reply == Some(7));
-    assert!(seen.iter().any(is_answer), "{seen:?}");
+    let seen = bench.respond_to_call(("a".into(), 7));
+    let is_response = |seen: &SeenOf<Errands>| matches!(seen, SeenOf::Responded(to, RequestOutcomeOf::Reply(reply)) if *to == id && **reply == Some(7));
+    assert!(seen.iter().any(is_response), "{seen:?}");
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn a_transaction_does_not_overwrite_what_was_written_after_its_records() {
     bench.end_transaction(FIRST.id, TransactionEnd::Committed);
     assert_eq!(result(&bench), Some(Progress::Done(2)));
     set(&mut bench, 3, FIRST);
-    bench.answer(0, "c", &Request::Forget("a".into()));
+    bench.respond(0, "c", &Request::Forget("a".into()));
     bench.end_transaction(FIRST.id, TransactionEnd::Committed);
     assert_eq!(result(&bench), None);
 }

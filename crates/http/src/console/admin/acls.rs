@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 
 use super::{listing, outcome, parse};
 use crate::console::Shared;
-use crate::console::answer::{Answer, Failure, Json};
 use crate::console::query::Query;
+use crate::console::response::{Failure, HandlerResult, Json};
 use crate::console::user::ConsoleUser;
 
 /// ACLs in one change.
@@ -95,7 +95,7 @@ fn operations() -> Value {
 }
 
 /// All rules, or those that apply to the parameter `topic`.
-pub(crate) async fn list(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn list(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let topic = query.get("topic");
     let filter = DeleteAclsFilter {
         resource_type_filter: topic.map_or(AclFilter::ANY, |_| ResourceType::Topic.code()),
@@ -115,7 +115,7 @@ pub(crate) async fn list(State(console): State<Shared>, user: ConsoleUser, query
     Ok(Json(view))
 }
 
-pub(crate) async fn create(user: ConsoleUser, body: Body) -> Answer {
+pub(crate) async fn create(user: ConsoleUser, body: Body) -> HandlerResult {
     let acls = acls_of(parse(body).await?)?;
     if let Some(acl) = acls.iter().find(|acl| !Acl::is_valid_host(&acl.host)) {
         let remedy = "give an IP address, a network such as 10.0.0.0/8, or *";
@@ -124,7 +124,7 @@ pub(crate) async fn create(user: ConsoleUser, body: Body) -> Answer {
     outcome(user.client.create_acls(acls).await)
 }
 
-pub(crate) async fn delete(user: ConsoleUser, body: Body) -> Answer {
+pub(crate) async fn delete(user: ConsoleUser, body: Body) -> HandlerResult {
     let exactly = |acl: AclCreation| DeleteAclsFilter {
         resource_type_filter: acl.resource_type,
         resource_name_filter: Some(acl.resource_name),

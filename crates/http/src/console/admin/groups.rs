@@ -12,9 +12,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{outcome, parse_up_to};
-use crate::console::answer::{Answer, Failure, Json};
 use crate::console::group::{self, Kind};
 use crate::console::query::Query;
+use crate::console::response::{Failure, HandlerResult, Json};
 use crate::console::user::ConsoleUser;
 use crate::console::{Shared, topics};
 
@@ -67,7 +67,7 @@ fn chosen(
 }
 
 /// Shows where a reset would move the offsets.
-pub(crate) async fn preview(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn preview(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let (name, to) = (query.need("name")?, target(&query)?);
     let kind = Kind::look_up(&user.client, name).await?;
     let group = group::ask(user.client.clone(), name.to_owned(), kind).await?;
@@ -104,7 +104,7 @@ struct NewOffset {
 }
 
 /// Commits offsets. The body is the answer of [`preview`].
-pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> Answer {
+pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> HandlerResult {
     let (name, Reset { offsets }) = (query.need("name")?, parse_up_to(body, RESET_BYTES).await?);
     if offsets.is_empty() || offsets.iter().any(|new| new.offset < 0) {
         return Err(Failure::bad_request("a reset needs offsets, and none may be negative"));
@@ -127,6 +127,6 @@ pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, quer
     })
 }
 
-pub(crate) async fn delete(user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn delete(user: ConsoleUser, query: Query) -> HandlerResult {
     outcome(user.client.delete_group(query.need("name")?).await)
 }

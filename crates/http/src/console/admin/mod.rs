@@ -16,8 +16,8 @@ use raftsman_types::ErrorCode;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::answer::{Answer, Failure, Json};
 use super::query::Query;
+use super::response::{Failure, HandlerResult, Json};
 
 /// The client, the broker and the controller each copy every setting or rule of a request.
 const BODY_BYTES: usize = 512 << 10;
@@ -36,7 +36,7 @@ async fn parse_up_to<T: DeserializeOwned>(body: Body, limit: usize) -> Result<T,
 }
 
 /// Tells a refusal from a lost answer, after which the change may have been made.
-fn outcome(result: Result<(), ClientError>) -> Answer {
+fn outcome(result: Result<(), ClientError>) -> HandlerResult {
     use ErrorCode::*;
     let Err(error) = result else { return Ok(Json(json!({}))) };
     Err(match error.code() {
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lost_answer_is_not_called_a_refusal() {
+    fn a_lost_response_is_not_called_a_rejection() {
         let server = |code| ClientError::Server { code, message: "why".to_owned() };
         for (error, status, words) in [
             (server(ErrorCode::InvalidConfig), "400", "\"why"),

@@ -8,11 +8,11 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::{listing, outcome, parse};
-use crate::console::answer::{Answer, Json};
 use crate::console::query::Query;
+use crate::console::response::{HandlerResult, Json};
 use crate::console::user::ConsoleUser;
 
-pub(crate) async fn list(user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn list(user: ConsoleUser, query: Query) -> HandlerResult {
     let quotas = user.client.describe_quotas(&[]).await?.into_iter();
     Ok(Json(listing(quotas.map(|(entity, limits)| json!({ "entity": entity, "limits": limits })), &query)))
 }
@@ -25,7 +25,7 @@ struct Change {
     limits: BTreeMap<String, Option<f64>>,
 }
 
-pub(crate) async fn change(user: ConsoleUser, body: Body) -> Answer {
+pub(crate) async fn change(user: ConsoleUser, body: Body) -> HandlerResult {
     let Change { entity, limits } = parse(body).await?;
     let limits: Vec<_> = limits.iter().map(|(key, limit)| (key.as_str(), *limit)).collect();
     outcome(user.client.alter_quotas(&entity, &limits).await)

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use super::parse;
 use crate::console::Shared;
-use crate::console::answer::{Answer, Failure, Json};
 use crate::console::query::Query;
+use crate::console::response::{Failure, HandlerResult, Json};
 use crate::console::schemas::{Schemas, no_subject};
 use crate::console::user::ConsoleUser;
 use crate::proxy::call::escape;
@@ -22,7 +22,12 @@ struct Change {
     compatibility: String,
 }
 
-pub(crate) async fn configure(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> Answer {
+pub(crate) async fn configure(
+    State(console): State<Shared>,
+    user: ConsoleUser,
+    query: Query,
+    body: Body,
+) -> HandlerResult {
     let (schemas, subject) = (Schemas::of(&console, &user), Subject::new(query.need("subject")?));
     if schemas.fresh_for(&subject).await?.versions(&subject).next().is_none() {
         return Err(no_subject(&subject));
@@ -37,9 +42,9 @@ pub(crate) async fn configure(State(console): State<Shared>, user: ConsoleUser, 
         ..RestRequest::default()
     };
     let response = service.serve(&user.caller, request).await;
-    let answer: Value = serde_json::from_str(&response.body).unwrap_or_default();
+    let reply: Value = serde_json::from_str(&response.body).unwrap_or_default();
     match StatusCode::from_u16(response.status).unwrap_or(StatusCode::BAD_GATEWAY) {
-        StatusCode::OK => Ok(Json(answer)),
-        status => Err(Failure::new(status, answer["message"].as_str().unwrap_or(&response.body))),
+        StatusCode::OK => Ok(Json(reply)),
+        status => Err(Failure::new(status, reply["message"].as_str().unwrap_or(&response.body))),
     }
 }

@@ -12,8 +12,8 @@ use tokio::time::Instant;
 
 use super::{outcome, parse};
 use crate::console::Shared;
-use crate::console::answer::{Answer, Failure};
 use crate::console::query::Query;
+use crate::console::response::{Failure, HandlerResult};
 use crate::console::topics::find;
 use crate::console::user::ConsoleUser;
 
@@ -32,7 +32,12 @@ struct Creation {
     settings: BTreeMap<String, String>,
 }
 
-pub(crate) async fn create(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> Answer {
+pub(crate) async fn create(
+    State(console): State<Shared>,
+    user: ConsoleUser,
+    query: Query,
+    body: Body,
+) -> HandlerResult {
     let Creation { partitions, replicas, settings } = parse(body).await?;
     let name = query.need("name")?.to_owned();
     let topic = NewTopic { name, partitions, replication_factor: replicas, configs: settings, ..NewTopic::default() };
@@ -50,7 +55,7 @@ pub(crate) async fn create(State(console): State<Shared>, user: ConsoleUser, que
 }
 
 /// The body has a value for each setting to change; `null` restores the default.
-pub(crate) async fn configure(user: ConsoleUser, query: Query, body: Body) -> Answer {
+pub(crate) async fn configure(user: ConsoleUser, query: Query, body: Body) -> HandlerResult {
     let settings: BTreeMap<String, Option<String>> = parse(body).await?;
     let change = |(name, value)| match value {
         Some(value) => ConfigChange::Set(name, value),
@@ -67,7 +72,7 @@ struct Growth {
     total: i32,
 }
 
-pub(crate) async fn add_partitions(user: ConsoleUser, query: Query, body: Body) -> Answer {
+pub(crate) async fn add_partitions(user: ConsoleUser, query: Query, body: Body) -> HandlerResult {
     let Growth { total } = parse(body).await?;
     outcome(user.client.create_partitions(query.need("name")?, total).await)
 }
@@ -86,7 +91,7 @@ pub(crate) async fn delete_records(
     user: ConsoleUser,
     query: Query,
     body: Body,
-) -> Answer {
+) -> HandlerResult {
     let Truncation { partition, before } = parse(body).await?;
     if before.is_some_and(|offset| offset < 0 || partition.is_none()) {
         return Err(Failure::bad_request("an offset cannot be negative, and needs a partition"));
@@ -106,6 +111,6 @@ pub(crate) async fn delete_records(
     }
 }
 
-pub(crate) async fn delete(user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn delete(user: ConsoleUser, query: Query) -> HandlerResult {
     outcome(user.client.delete_topic(query.need("name")?).await)
 }

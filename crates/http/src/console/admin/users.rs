@@ -7,14 +7,14 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{listing, outcome, parse};
-use crate::console::answer::{Answer, Failure, Json};
 use crate::console::query::Query;
+use crate::console::response::{Failure, HandlerResult, Json};
 use crate::console::user::ConsoleUser;
 
 /// Longer passwords might not fit into a login.
 const PASSWORD_BYTES: usize = 1024;
 
-pub(crate) async fn list(user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn list(user: ConsoleUser, query: Query) -> HandlerResult {
     let mut rows = Vec::new();
     for (name, credentials) in user.client.describe_scram(&[]).await? {
         let mechanisms = credentials?.into_iter().filter_map(|it| ScramMechanism::from_code(it.mechanism));
@@ -34,7 +34,7 @@ struct NewPassword {
 }
 
 /// Creates the user `name`, or replaces the user's password.
-pub(crate) async fn set_password(user: ConsoleUser, query: Query, body: Body) -> Answer {
+pub(crate) async fn set_password(user: ConsoleUser, query: Query, body: Body) -> HandlerResult {
     let name = query.need("name")?;
     // The parser's message could quote the password.
     let unreadable = |_| Failure::bad_request(r#"a user is {"password": "...", "mechanisms": ["SCRAM-SHA-512"]}"#);
@@ -53,7 +53,7 @@ pub(crate) async fn set_password(user: ConsoleUser, query: Query, body: Body) ->
     outcome(user.client.replace_scram(name, &mechanisms, &password).await)
 }
 
-pub(crate) async fn delete(user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn delete(user: ConsoleUser, query: Query) -> HandlerResult {
     let name = query.need("name")?;
     match user.client.delete_user(name).await {
         Ok(false) => Err(Failure::not_found(format!("there is no user {name:?} with a SCRAM password"))),

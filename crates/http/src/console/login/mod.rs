@@ -20,7 +20,7 @@ use serde_json::json;
 
 use self::sessions::{LIFETIME, Sessions};
 use super::Shared;
-use super::answer::{Failure, Json};
+use super::response::{Failure, Json};
 use crate::passwords::{Credential, Passwords, Rejection, credential_of};
 
 const BODY_BYTES: usize = 8 << 10;

@@ -10,7 +10,7 @@ use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 pub(super) const LIFETIME: Duration = Duration::from_secs(12 * 3600);
 /// A session ends after this time without a request. A page that is visible keeps asking.
 const IDLE: Duration = Duration::from_secs(3600);
-const SESSIONS_MAX: usize = 1024;
+const MAX_SESSIONS: usize = 1024;
 /// Keeps one user from ending the sessions of all others.
 const SESSIONS_PER_USER: usize = 16;
 
@@ -38,14 +38,14 @@ impl<C: PartialEq> Sessions<C> {
     /// Returns the token of a new session. At a limit, the session that was idle longest ends.
     pub fn begin(&mut self, user: &str, credential: C, now: Instant) -> String {
         self.0.retain(|_, session| !session.has_expired(now));
-        self.make_room(SESSIONS_PER_USER, |session| *session.user == *user);
-        self.make_room(SESSIONS_MAX, |_| true);
+        self.make_space(SESSIONS_PER_USER, |session| *session.user == *user);
+        self.make_space(MAX_SESSIONS, |_| true);
         let token = BASE64_URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>());
         self.0.insert(token.clone(), Session { user: user.into(), credential, began: now, used: now });
         token
     }
 
-    fn make_room(&mut self, limit: usize, counts: impl Fn(&Session<C>) -> bool) {
+    fn make_space(&mut self, limit: usize, counts: impl Fn(&Session<C>) -> bool) {
         let counted = self.0.iter().filter(|(_, session)| counts(session));
         if counted.clone().count() >= limit
             && let Some(token) = counted.min_by_key(|(_, session)| session.used).map(|(token, _)| token.clone())
@@ -92,14 +92,14 @@ mod tests {
     fn sessions_are_limited_for_each_user_and_in_all() {
         let (mut sessions, now) = (Sessions::new(), Instant::now());
         let of_alice = sessions.begin("alice", (), now);
-        for _ in 0..2 * SESSIONS_MAX {
+        for _ in 0..2 * MAX_SESSIONS {
             sessions.begin("bob", (), now);
         }
         assert_eq!(sessions.0.len(), 1 + SESSIONS_PER_USER);
         assert!(sessions.user(&of_alice, |_| (), now).is_some());
-        for user in 0..SESSIONS_MAX {
+        for user in 0..MAX_SESSIONS {
             sessions.begin(&user.to_string(), (), now);
         }
-        assert_eq!(sessions.0.len(), SESSIONS_MAX);
+        assert_eq!(sessions.0.len(), MAX_SESSIONS);
     }
 }

@@ -13,8 +13,8 @@ use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use super::internal;
-use crate::console::answer::Failure;
 use crate::console::query::Query;
+use crate::console::response::Failure;
 use crate::console::schemas::{Decoder, Reading, Schemas, header};
 
 /// How the user wants to see records.

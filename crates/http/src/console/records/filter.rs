@@ -7,7 +7,7 @@ use raftsman_schemas::registry::wire::Part;
 
 use super::content::Content;
 use super::needle::Needle;
-use crate::console::answer::Failure;
+use crate::console::response::Failure;
 
 /// What a record must have. An empty filter finds all.
 #[derive(Debug, Default)]

@@ -25,8 +25,8 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Shared;
-use super::answer::{Answer, Failure, Json};
 use super::query::Query;
+use super::response::{Failure, HandlerResult, Json};
 use super::schemas::{Decoder, Schemas};
 use super::topics;
 use super::user::ConsoleUser;
@@ -39,7 +39,7 @@ use view::Detail;
 
 /// Records in one answer, if the page does not ask for another number, and at most.
 const RECORDS: usize = 50;
-const RECORDS_MAX: usize = 500;
+const MAX_RECORDS: usize = 500;
 /// How long one part of a search takes at most, apart from the requests that are under way.
 const PART: Duration = Duration::from_millis(1_200);
 const SLICE: Duration = Duration::from_millis(250);
@@ -134,7 +134,7 @@ fn cursor(scans: &[Scan], direction: Direction) -> String {
 }
 
 /// A part of a search.
-pub(crate) async fn records(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn records(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let name = query.need("topic")?;
     let partitions = partitions(&console, name, query.number("partition")?)?;
     let start = Start::of(&query)?;
@@ -144,7 +144,7 @@ pub(crate) async fn records(State(console): State<Shared>, user: ConsoleUser, qu
         layout: Layout::of(&query)?,
         detail: if query.get("export").is_some() { Detail::EXPORT } else { Detail::LIST },
         partition_bytes: search::RESULT_BYTES / partitions.len().max(1),
-        limit: query.number("limit")?.unwrap_or(RECORDS).clamp(1, RECORDS_MAX),
+        limit: query.number("limit")?.unwrap_or(RECORDS).clamp(1, MAX_RECORDS),
         read_committed: query.get("isolation") != Some("uncommitted"),
         slice: SLICE,
     };
@@ -157,7 +157,7 @@ pub(crate) async fn records(State(console): State<Shared>, user: ConsoleUser, qu
     let mut scans = scans(client, partitions, &start).await;
     let decoder = search.layout.decoder(schemas);
     let found = search::run(&mut scans, &search, client, &decoder, PART).await;
-    Ok(answer(found, &scans, &search, &decoder))
+    Ok(respond(found, &scans, &search, &decoder))
 }
 
 /// # Errors
@@ -236,7 +236,7 @@ fn unreadable(at: TopicPartition, start: &Start, why: String) -> Scan {
     scan
 }
 
-fn answer(found: Vec<Value>, scans: &[Scan], search: &Search, decoder: &Decoder<'_>) -> Json {
+fn respond(found: Vec<Value>, scans: &[Scan], search: &Search, decoder: &Decoder<'_>) -> Json {
     let direction = search.direction;
     let is_done = scans.iter().all(|scan| scan.found.is_empty() && scan.is_done(direction));
     let failures = scans.iter().filter_map(|scan| Some(json!([scan.at.partition, scan.failure.as_ref()?])));
@@ -261,7 +261,7 @@ async fn tail(
     partitions: Vec<TopicPartition>,
     mut start: Start,
     search: &Search,
-) -> Answer {
+) -> HandlerResult {
     let deadline = Instant::now() + TAIL;
     loop {
         let mut scans = scans(client, partitions.clone(), &start).await;
@@ -269,7 +269,7 @@ async fn tail(
         let found = search::run(&mut scans, search, client, &decoder, PART).await;
         let has_failed = decoder.failure().is_some() || scans.iter().any(|scan| scan.failure.is_some());
         if !found.is_empty() || Instant::now() >= deadline || has_failed {
-            return Ok(answer(found, &scans, search, &decoder));
+            return Ok(respond(found, &scans, search, &decoder));
         }
         let positions = scans.iter().map(|scan| (scan.at.partition, scan.resume_at(Direction::Forward)));
         start = Start::Cursor(Direction::Forward, positions.collect());

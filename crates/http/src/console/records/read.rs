@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 /// How long a read waits for records that the leader loads from the bucket, and how often it asks.
 /// A request that waited at the leader would hold up all others on its connection.
-const LOADING_MAX: Duration = Duration::from_secs(10);
+const MAX_LOADING: Duration = Duration::from_secs(10);
 const LOADING_PAUSE: Duration = Duration::from_millis(20);
 
 /// Where records come from: the cluster, or a test.
@@ -42,13 +42,13 @@ pub(super) struct Piece {
 /// Only a `read_committed` request is told of aborted transactions, so any other takes two.
 pub(super) async fn piece(read: &impl Read, at: &TopicPartition, request: ReadRequest) -> Result<Piece, ClientError> {
     // This one is first, or a record that is compacted between the two would count as aborted.
-    let committed = loaded(read, at, ReadRequest { read_committed: true, ..request }, LOADING_MAX).await?;
+    let committed = loaded(read, at, ReadRequest { read_committed: true, ..request }, MAX_LOADING).await?;
     if request.read_committed {
         let records = committed.records.into_iter().map(|record| (record, Status::Committed)).collect();
         return Ok(Piece { records, next: committed.next, end: committed.end });
     }
     let offsets: Vec<i64> = committed.records.into_iter().map(|record| record.offset).collect();
-    let all = loaded(read, at, request, LOADING_MAX).await?;
+    let all = loaded(read, at, request, MAX_LOADING).await?;
     let mut piece = Piece { records: Vec::new(), next: all.next, end: all.end };
     for record in all.records {
         let status = match record.offset {

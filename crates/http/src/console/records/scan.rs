@@ -18,11 +18,11 @@ use crate::console::schemas::Decoder;
 /// stopped.
 const PIECE_BYTES: i64 = 2 << 20;
 /// The fewest bytes of one request.
-const LEAST_BYTES: i64 = 64 << 10;
+const MIN_BYTES: i64 = 64 << 10;
 /// Offsets of the first piece, before the size of records is known.
 const FIRST_PIECE: i64 = 16;
 /// Offsets that a piece has at most. In compacted topics most of them may be empty.
-const LARGEST_PIECE: i64 = 100_000;
+const MAX_PIECE: i64 = 100_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Direction {
@@ -205,7 +205,7 @@ impl Scan {
         }
         let fitting = PIECE_BYTES / self.bytes_per_offset();
         // Without a filter every record is found.
-        let wanted = if search.filter.is_empty() { search.limit as i64 } else { LARGEST_PIECE };
+        let wanted = if search.filter.is_empty() { search.limit as i64 } else { MAX_PIECE };
         fitting.clamp(1, wanted.max(1))
     }
 
@@ -215,7 +215,7 @@ impl Scan {
     }
 
     fn request(&self, from: i64, offsets: i64, search: &Search) -> ReadRequest {
-        let bytes = self.bytes_per_offset().saturating_mul(offsets).clamp(LEAST_BYTES, PIECE_BYTES);
+        let bytes = self.bytes_per_offset().saturating_mul(offsets).clamp(MIN_BYTES, PIECE_BYTES);
         let max_bytes = i32::try_from(bytes).unwrap_or(i32::MAX);
         ReadRequest { from, max_bytes, max_wait: Duration::ZERO, read_committed: search.read_committed }
     }

@@ -17,8 +17,8 @@ use super::read::{self, Status};
 use super::view::{Detail, view};
 use super::{Turns, partitions};
 use crate::console::Shared;
-use crate::console::answer::{Answer, Failure, Json};
 use crate::console::query::Query;
+use crate::console::response::{Failure, HandlerResult, Json};
 use crate::console::schemas::Schemas;
 use crate::console::user::ConsoleUser;
 use crate::unread;
@@ -40,7 +40,7 @@ impl Place {
     }
 }
 
-pub(crate) async fn record(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn record(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let (record, status) = find(&console, &user, &Place::of(&query)?).await?;
     let layout = Layout::of(&query)?;
     let decoder = layout.decoder(Schemas::of(&console, &user));
@@ -65,14 +65,14 @@ pub(crate) async fn part(State(console): State<Shared>, user: ConsoleUser, query
         let layout = Layout::of(&query)?;
         let decoder = layout.decoder(Schemas::of(&console, &user));
         decoder.prepare(&record).await;
-        let refusal = |why| Failure::new(StatusCode::UNPROCESSABLE_ENTITY, format!("it is not decoded: {why}"));
+        let rejection = |why| Failure::new(StatusCode::UNPROCESSABLE_ENTITY, format!("it is not decoded: {why}"));
         bytes = match part.map_or(Meaning::Plain, |part| Content::new(&record, &decoder, &layout).decode(part)) {
             Meaning::Decoded(_, json) => Bytes::from(json),
-            Meaning::Undecoded(why) => return Err(refusal(why)),
-            Meaning::Plain => return Err(refusal("it names no schema".to_owned())),
+            Meaning::Undecoded(why) => return Err(rejection(why)),
+            Meaning::Plain => return Err(rejection("it names no schema".to_owned())),
         };
     }
-    let bytes = unread::admit(bytes).ok_or_else(|| Failure::new(StatusCode::SERVICE_UNAVAILABLE, unread::NO_ROOM))?;
+    let bytes = unread::admit(bytes).ok_or_else(|| Failure::new(StatusCode::SERVICE_UNAVAILABLE, unread::NO_SPACE))?;
     Ok(([(CONTENT_TYPE, "application/octet-stream"), (CACHE_CONTROL, "no-store")], bytes).into_response())
 }
 

@@ -51,11 +51,11 @@ pub(super) fn view(content: &Content<'_>, status: Status, Detail { bytes: most, 
         }
         view
     };
-    let mut room = COLUMNS_BYTES;
+    let mut space = COLUMNS_BYTES;
     let columns = content.layout.columns.iter().map(|path| {
         let json = column(content, path)?;
-        let shown = json.len().min(most).min(room);
-        room -= shown;
+        let shown = json.len().min(most).min(space);
+        space -= shown;
         Some(part(json.as_bytes(), shown))
     });
     let shown = record.headers.iter().take(headers);

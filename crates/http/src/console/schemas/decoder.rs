@@ -19,7 +19,7 @@ use super::Schemas;
 /// Ids whose lookup is remembered. Binary data can seem to name any number of them.
 const REMEMBERED: usize = 256;
 /// How long records wait for their schemas before they are shown as bytes.
-const PATIENCE: Duration = Duration::from_secs(3);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What a schema makes of a key or value.
 pub(crate) enum Reading {
@@ -75,7 +75,7 @@ impl<'a> Decoder<'a> {
         let is_unknown = |part| matches!(framed(record, part), Ok(Some(it)) if !self.is_certain(record, part, it.id));
         if !self.fresh.initialized() && (is_unknown(Part::Key) || is_unknown(Part::Value)) {
             let catch_up = || async {
-                let fresh = timeout(PATIENCE, self.schemas.source.fresh()).await;
+                let fresh = timeout(WAIT_TIMEOUT, self.schemas.source.fresh()).await;
                 self.lookups.lock().clear();
                 fresh.unwrap_or_else(|_| Err("timed out waiting for the leader of _schemas".to_owned()))
             };

@@ -22,8 +22,8 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::Shared;
-use super::answer::{Answer, Failure, Json};
 use super::query::Query;
+use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;
 pub(crate) use decoder::{Decoder, Reading, header};
 
@@ -199,7 +199,7 @@ impl<'a> Schemas<'a> {
         self.compute(&ENCODING, is_large, work).await?
     }
 
-    async fn list(self, find: &str) -> Answer {
+    async fn list(self, find: &str) -> HandlerResult {
         let (registry, find) = (self.fresh().await?, find.trim().to_lowercase());
         let fits = |subject: &&Subject| subject.as_str().to_lowercase().contains(&find) && self.may_read(subject);
         let mut found = registry.subjects_from(&Subject::default()).filter(fits);
@@ -213,7 +213,7 @@ impl<'a> Schemas<'a> {
         Ok(Json(json!({ "found": shown.len() + found.count(), "subjects": shown })))
     }
 
-    async fn show(self, query: &Query) -> Answer {
+    async fn show(self, query: &Query) -> HandlerResult {
         let subject = Subject::new(query.need("subject")?);
         let registry = self.fresh_for(&subject).await?;
         let newest = newest(&registry, &subject).ok_or_else(|| no_subject(&subject))?;
@@ -317,12 +317,12 @@ pub(super) fn summary(version: &Version) -> Value {
 }
 
 /// The subjects whose names contain `find`, each with its newest version.
-pub(crate) async fn subjects(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn subjects(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     Schemas::of(&console, &user).list(query.get("find").unwrap_or_default()).await
 }
 
 /// A subject with one `version`, and with another one to `compare` it with.
-pub(crate) async fn subject(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Answer {
+pub(crate) async fn subject(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     Schemas::of(&console, &user).show(&query).await
 }
 
@@ -335,8 +335,8 @@ mod tests {
     async fn subjects_that_the_caller_may_not_read_are_named_nowhere() {
         let sample = Sample::default();
         let show = async |query: &str| {
-            let answer = sample.schemas().show(&Query::of(&format!("/?{query}").parse().unwrap())).await;
-            answer.map_or_else(|failure| format!("{failure:?}"), |answer| answer.0.to_string())
+            let response = sample.schemas().show(&Query::of(&format!("/?{query}").parse().unwrap())).await;
+            response.map_or_else(|failure| format!("{failure:?}"), |response| response.0.to_string())
         };
         let listed = sample.schemas().list("").await.unwrap().0;
         assert!(listed["found"] == 5 && !listed.to_string().contains("hidden"), "{listed}");
@@ -350,10 +350,10 @@ mod tests {
     #[tokio::test]
     async fn two_versions_are_compared_in_both_directions() {
         let query = Query::of(&"/?subject=t-value&compare=1".parse().unwrap());
-        let answer = Sample::default().schemas().show(&query).await.unwrap().0;
-        assert_eq!([&answer["shown"]["version"], &answer["other"]["version"]], [2, 1]);
-        assert_eq!(answer["readings"][0]["problems"][0][0], "Order.count", "{answer}");
-        assert_eq!(answer["readings"][1], json!({ "reader": 1, "writer": 2, "problems": [] }));
+        let response = Sample::default().schemas().show(&query).await.unwrap().0;
+        assert_eq!([&response["shown"]["version"], &response["other"]["version"]], [2, 1]);
+        assert_eq!(response["readings"][0]["problems"][0][0], "Order.count", "{response}");
+        assert_eq!(response["readings"][1], json!({ "reader": 1, "writer": 2, "problems": [] }));
     }
 
     #[tokio::test]
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn json_is_encoded_with_the_latest_version_or_refused_with_the_reason() {
+    async fn json_is_encoded_with_the_latest_version_or_rejected_with_the_reason() {
         let sample = Sample::default();
         let encode = async |subject: &str, message: Option<&str>, text: &str| {
             let wanted = WithSchema {
@@ -410,8 +410,8 @@ mod tests {
             ("referring", None, "{}", "may not read"),
             ("missing", None, "{}", "no subject"),
         ] {
-            let refusal = encode(subject, message, text).await.unwrap_err();
-            assert!(refusal.contains(reason), "{refusal}");
+            let rejection = encode(subject, message, text).await.unwrap_err();
+            assert!(rejection.contains(reason), "{rejection}");
         }
     }
 }

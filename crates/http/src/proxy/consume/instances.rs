@@ -12,9 +12,9 @@ use tokio::sync::{MutexGuard, Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::session::Session;
-use crate::proxy::answer::Failure;
-use crate::proxy::call::{Call, PATIENCE};
+use crate::proxy::call::{Call, WAIT_TIMEOUT};
 use crate::proxy::media::DataFormat;
+use crate::proxy::response::Failure;
 
 const UPKEEP_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a new subscription waits for its partitions, and an instance that ends for its group.
@@ -117,7 +117,7 @@ impl Instance {
 
     pub async fn lock(&self) -> Result<MutexGuard<'_, Session>, Failure> {
         let busy = || Failure::new(50003, "the instance is waiting for its group or its brokers: try again");
-        self.lock_until(Instant::now() + PATIENCE).await?.ok_or_else(busy)
+        self.lock_until(Instant::now() + WAIT_TIMEOUT).await?.ok_or_else(busy)
     }
 
     /// `None` if the instance is busy until then. It is not idle while a request waits here.

@@ -23,16 +23,16 @@ use self::instances::Instance;
 pub(super) use self::instances::Instances;
 use self::positions::Offsets;
 use self::session::Session;
-use super::answer::{Answer, Failure, no_content, ok};
 use super::call::{Call, escape};
 use super::fields::Field;
 use super::media::DataFormat;
 use super::metadata::partition_of;
+use super::response::{Failure, HandlerResult, no_content, ok};
 
 /// Topics, partitions or offsets in one request.
-const LISTED_MAX: usize = 10_000;
+const MAX_LISTED: usize = 10_000;
 /// The limit for the names of a group and an instance, and for a pattern.
-const NAME_BYTES_MAX: usize = 1_000;
+const MAX_NAME_BYTES: usize = 1_000;
 const RESETS: [(&str, OffsetReset); 5] = [
     ("earliest", OffsetReset::Earliest),
     ("latest", OffsetReset::Latest),
@@ -41,7 +41,7 @@ const RESETS: [(&str, OffsetReset); 5] = [
     ("largest", OffsetReset::Latest),
 ];
 
-pub(crate) async fn create(call: Call, body: Body) -> Answer {
+pub(crate) async fn create(call: Call, body: Body) -> HandlerResult {
     let (body, _charge) = call.read_small(body).await?;
     let settings = Field::of_body(&body)?;
     // Clients of other proxies send further settings.
@@ -49,8 +49,8 @@ pub(crate) async fn create(call: Call, body: Body) -> Answer {
     let name = name.text()?.filter(|name| !name.is_empty());
     let name = name.unwrap_or_else(|| format!("rest-consumer-{:032x}", rand::random::<u128>()));
     let group = call.parameter("group");
-    if name.len().max(group.len()) > NAME_BYTES_MAX {
-        return Err(Failure::new(422, format!("a name may have at most {NAME_BYTES_MAX} bytes")));
+    if name.len().max(group.len()) > MAX_NAME_BYTES {
+        return Err(Failure::new(422, format!("a name may have at most {MAX_NAME_BYTES} bytes")));
     }
     let instance = Instance::new(
         new_session(&call, settings)?,
@@ -87,19 +87,19 @@ fn new_session(call: &Call, settings: Field<'_>) -> Result<Session, Failure> {
     Ok(Session::new(call.new_client(options)?, call.proxy.metadata.clone(), group, consumer))
 }
 
-pub(crate) async fn delete(call: Call, _: Body) -> Answer {
+pub(crate) async fn delete(call: Call, _: Body) -> HandlerResult {
     Instance::find(&call)?.delete().await?;
     no_content()
 }
 
-pub(crate) async fn subscribe(call: Call, body: Body) -> Answer {
+pub(crate) async fn subscribe(call: Call, body: Body) -> HandlerResult {
     let (instance, (body, _charge)) = (Instance::find(&call)?, call.read_small(body).await?);
     let [list, pattern] = Field::of_body(&body)?.fields(["topics", "topic_pattern"])?;
-    let topics = list.items("a topic", LISTED_MAX)?.into_iter().map(|name| readable_topic(&call, name));
+    let topics = list.items("a topic", MAX_LISTED)?.into_iter().map(|name| readable_topic(&call, name));
     let topics = topics.collect::<Result<BTreeSet<_>, _>>()?;
     let pattern = match pattern.text()? {
         Some(_) if !topics.is_empty() => return Err(Failure::new(40903, "send topics or topic_pattern, not both")),
-        Some(text) if text.len() > NAME_BYTES_MAX => return Err(pattern.invalid("is too long")),
+        Some(text) if text.len() > MAX_NAME_BYTES => return Err(pattern.invalid("is too long")),
         Some(text) => {
             Some(NamePattern::of_topics(&text).map_err(|why| pattern.invalid(&format!("is invalid: {why}")))?)
         }
@@ -110,24 +110,24 @@ pub(crate) async fn subscribe(call: Call, body: Body) -> Answer {
     no_content()
 }
 
-pub(crate) async fn subscription(call: Call, _: Body) -> Answer {
+pub(crate) async fn subscription(call: Call, _: Body) -> HandlerResult {
     let topics: Value = Instance::find(&call)?.lock().await?.topics().iter().map(|topic| &**topic).collect();
     ok(&json!({ "topics": topics }))
 }
 
-pub(crate) async fn unsubscribe(call: Call, _: Body) -> Answer {
+pub(crate) async fn unsubscribe(call: Call, _: Body) -> HandlerResult {
     Instance::find(&call)?.lock().await?.unsubscribe().await?;
     no_content()
 }
 
-pub(crate) async fn assign(call: Call, body: Body) -> Answer {
+pub(crate) async fn assign(call: Call, body: Body) -> HandlerResult {
     let (instance, partitions) = (Instance::find(&call)?, listed_partitions(&call, body).await?);
     check_existence(&call, partitions.iter()).await?;
     instance.lock().await?.assign(partitions).await?;
     no_content()
 }
 
-pub(crate) async fn assignment(call: Call, _: Body) -> Answer {
+pub(crate) async fn assignment(call: Call, _: Body) -> HandlerResult {
     let describe = |at: &TopicPartition| json!({ "topic": &*at.topic, "partition": at.partition });
     let partitions: Value = Instance::find(&call)?.lock().await?.partitions.iter().map(describe).collect();
     ok(&json!({ "partitions": partitions }))
@@ -135,7 +135,7 @@ pub(crate) async fn assignment(call: Call, _: Body) -> Answer {
 
 /// A posted offset is that of the last record that was read. Without any, all that was read is
 /// committed.
-pub(crate) async fn commit(call: Call, body: Body) -> Answer {
+pub(crate) async fn commit(call: Call, body: Body) -> HandlerResult {
     let (instance, mut offsets) = (Instance::find(&call)?, listed_offsets(&call, body, -1).await?);
     if let Some(offsets) = &mut offsets {
         check_existence(&call, offsets.keys()).await?;
@@ -145,7 +145,7 @@ pub(crate) async fn commit(call: Call, body: Body) -> Answer {
     ok(&json!([]))
 }
 
-pub(crate) async fn committed(call: Call, body: Body) -> Answer {
+pub(crate) async fn committed(call: Call, body: Body) -> HandlerResult {
     let (instance, partitions) = (Instance::find(&call)?, listed_partitions(&call, body).await?);
     let offsets = instance.lock().await?.committed(partitions).await?.into_iter();
     let offsets = offsets.map(
@@ -154,7 +154,7 @@ pub(crate) async fn committed(call: Call, body: Body) -> Answer {
     ok(&json!({ "offsets": offsets.collect::<Value>() }))
 }
 
-pub(crate) async fn seek(call: Call, body: Body) -> Answer {
+pub(crate) async fn seek(call: Call, body: Body) -> HandlerResult {
     let (instance, offsets) = (Instance::find(&call)?, listed_offsets(&call, body, 0).await?);
     let offsets = offsets.ok_or_else(|| Failure::new(422, "offsets is missing"))?;
     let starts = offsets.into_iter().map(|(at, offset)| (at, StartAt::Offset(offset))).collect();
@@ -162,7 +162,7 @@ pub(crate) async fn seek(call: Call, body: Body) -> Answer {
     no_content()
 }
 
-pub(crate) async fn seek_to(start: StartAt, call: Call, body: Body) -> Answer {
+pub(crate) async fn seek_to(start: StartAt, call: Call, body: Body) -> HandlerResult {
     let (instance, partitions) = (Instance::find(&call)?, listed_partitions(&call, body).await?);
     let mut session = instance.lock().await?;
     let starts = session.or_assigned(partitions).into_iter().map(|at| (at, start)).collect();
@@ -191,7 +191,7 @@ async fn check_existence(call: &Call, partitions: impl Iterator<Item = &TopicPar
 async fn listed_partitions(call: &Call, body: Body) -> Result<BTreeSet<TopicPartition>, Failure> {
     let (body, _charge) = call.read_small(body).await?;
     let [list] = Field::of_body(&body)?.fields(["partitions"])?;
-    let items = list.items("a partition", LISTED_MAX)?.into_iter();
+    let items = list.items("a partition", MAX_LISTED)?.into_iter();
     items.map(|item| readable_partition(call, item.pick(["topic", "partition"])?.0)).collect()
 }
 
@@ -200,7 +200,7 @@ async fn listed_offsets(call: &Call, body: Body, lowest: i64) -> Result<Option<O
     let (body, _charge) = call.read_small(body).await?;
     let [list] = Field::of_body(&body)?.fields(["offsets"])?;
     let mut offsets = Offsets::new();
-    for item in list.items("an offset", LISTED_MAX)? {
+    for item in list.items("an offset", MAX_LISTED)? {
         let ([topic, partition, offset], _) = item.pick(["topic", "partition", "offset"])?;
         let number = offset.required(Field::number)?;
         if !(lowest..i64::MAX).contains(&number) {

@@ -53,7 +53,7 @@ impl Positions {
         self.sending.as_ref().is_some_and(|(_, receipt)| Arc::strong_count(&receipt.0) > 1)
     }
 
-    pub fn begin_answer(&mut self, after: Offsets) -> Receipt {
+    pub fn begin_response(&mut self, after: Offsets) -> Receipt {
         self.sending.insert((after, Receipt::default())).1.clone()
     }
 
@@ -114,18 +114,18 @@ mod tests {
     }
 
     #[test]
-    fn only_a_sent_answer_is_read_and_only_a_confirmed_one_is_committed() {
+    fn only_a_sent_response_is_read_and_only_a_confirmed_one_is_committed() {
         let mut positions = Positions::default();
         positions.note_starts(offsets(&[5]));
-        let late = positions.begin_answer(offsets(&[9]));
+        let late = positions.begin_response(offsets(&[9]));
         assert!(positions.is_sending());
         positions.confirm();
         positions.settle();
         late.mark_sent();
         assert_eq!(*positions.read(), offsets(&[5]));
-        drop(positions.begin_answer(offsets(&[8])));
+        drop(positions.begin_response(offsets(&[8])));
         assert!(!positions.is_sending());
-        positions.begin_answer(offsets(&[7])).mark_sent();
+        positions.begin_response(offsets(&[7])).mark_sent();
         assert_eq!((positions.read().clone(), positions.uncommitted()), (offsets(&[7]), offsets(&[5])));
         positions.confirm();
         assert_eq!(positions.uncommitted(), offsets(&[7]));
@@ -137,7 +137,7 @@ mod tests {
     fn a_rebalance_keeps_the_positions_that_no_other_member_has_moved() {
         let mut positions = Positions::default();
         positions.reassign(|_| true, offsets(&[1, 1, 1]));
-        positions.begin_answer(offsets(&[5, 5, 5])).mark_sent();
+        positions.begin_response(offsets(&[5, 5, 5])).mark_sent();
         positions.confirm();
         positions.reassign(|at| at.partition < 2, offsets(&[1, 8]));
         assert_eq!((positions.read().clone(), positions.uncommitted()), (offsets(&[5, 8]), offsets(&[5])));

@@ -24,15 +24,15 @@ use super::positions::Receipt;
 use super::session::Session;
 use crate::console::query::Query;
 use crate::console::schemas::{Decoder, Reading, Schemas};
-use crate::proxy::answer::{Answer, Failure, admit};
-use crate::proxy::call::{Call, PATIENCE};
+use crate::proxy::call::{Call, WAIT_TIMEOUT};
 use crate::proxy::json::RawJson;
 use crate::proxy::media::{DataFormat, MediaType};
+use crate::proxy::response::{Failure, HandlerResult, admit};
 
-const TIMEOUT_MAX: Duration = Duration::from_secs(60);
+const MAX_TIMEOUT: Duration = Duration::from_secs(60);
 /// The limits of an answer, for its keys and values and for its JSON. It has at least one record.
-const DATA_BYTES_MAX: u64 = 1 << 20;
-const JSON_BYTES_MAX: usize = 2 << 20;
+const MAX_DATA_BYTES: u64 = 1 << 20;
+const MAX_JSON_BYTES: usize = 2 << 20;
 /// How long a read keeps the session from heartbeats and other requests.
 const TURN: Duration = Duration::from_millis(200);
 /// How long an answer that has records waits for more, such as those of other leaders.
@@ -47,7 +47,7 @@ static BACKLOG_READS: Semaphore = Semaphore::const_new(FULL_READS);
 /// Each read in progress holds a clone.
 static READS: LazyLock<Arc<()>> = LazyLock::new(Arc::default);
 
-pub(crate) async fn records(call: Call, _: Body) -> Answer {
+pub(crate) async fn records(call: Call, _: Body) -> HandlerResult {
     let instance = Instance::find(&call)?;
     let format = instance.format;
     if MediaType::accepted(call.header("accept")).all(|it| matches!(it, MediaType::Kafka(Some(it)) if it != format)) {
@@ -60,9 +60,9 @@ pub(crate) async fn records(call: Call, _: Body) -> Answer {
         Err(_) => Err(Failure::new(400, format!("{name} must be an integer"))),
     };
     let timeout = number("timeout")?.map_or(instance.read_timeout, Duration::from_millis);
-    let deadline = Instant::now() + timeout.clamp(LINGER, TIMEOUT_MAX);
-    let room = number("max_bytes")?.filter(|bytes| *bytes > 0).map_or(DATA_BYTES_MAX, |it| it.min(DATA_BYTES_MAX));
-    let new_page = || Page { call: &call, format, json: String::new(), count: 0, room: room as usize };
+    let deadline = Instant::now() + timeout.clamp(LINGER, MAX_TIMEOUT);
+    let space = number("max_bytes")?.filter(|bytes| *bytes > 0).map_or(MAX_DATA_BYTES, |it| it.min(MAX_DATA_BYTES));
+    let new_page = || Page { call: &call, format, json: String::new(), count: 0, space: space as usize };
     let (reads, mut is_first_turn) = (Arc::clone(&READS), true);
     while Instant::now() < deadline
         && let Some(mut session) = instance.lock_until(deadline).await?
@@ -71,7 +71,7 @@ pub(crate) async fn records(call: Call, _: Body) -> Answer {
             session.positions.confirm();
         }
         // Until another read's answer is sent or dropped, it is open where this one begins.
-        let waits = session.positions.is_sending() && session.answered_at.elapsed() < PATIENCE;
+        let waits = session.positions.is_sending() && session.responded_at.elapsed() < WAIT_TIMEOUT;
         if !waits {
             session.begin_read()?;
         }
@@ -86,25 +86,25 @@ pub(crate) async fn records(call: Call, _: Body) -> Answer {
             let Ok(permit) = timeout_at(end_of_turn(), BACKLOG_READS.acquire()).await else { continue };
             permit.ok()
         } else {
-            page.room = page.room.min(FULL_READS * DATA_BYTES_MAX as usize / Arc::strong_count(&reads));
+            page.space = page.space.min(FULL_READS * MAX_DATA_BYTES as usize / Arc::strong_count(&reads));
             None
         };
         let filled = page.fill(&mut session, end_of_turn()).await;
-        session.has_backlog = page.room == 0 || page.json.len() >= BACKLOG_BYTES;
+        session.has_backlog = page.space == 0 || page.json.len() >= BACKLOG_BYTES;
         if session.follow_topics() {
             continue;
         }
         filled?;
-        session.answered_at = Instant::now();
+        session.responded_at = Instant::now();
         let after = session.fetcher.positions();
-        let receipt = session.positions.begin_answer(after);
+        let receipt = session.positions.begin_response(after);
         if !page.json.is_empty() {
-            return page.into_answer(receipt);
+            return page.into_response(receipt);
         }
         // Positions also move without records: over aborted transactions, and out of a deleted range.
         receipt.mark_sent();
     }
-    new_page().into_answer(Receipt::default())
+    new_page().into_response(Receipt::default())
 }
 
 /// An answer while it is put together.
@@ -115,7 +115,7 @@ struct Page<'a> {
     json: String,
     count: u64,
     /// The bytes of keys and values that still fit.
-    room: usize,
+    space: usize,
 }
 
 impl Page<'_> {
@@ -123,8 +123,8 @@ impl Page<'_> {
     /// the page, and is an error only as the first of one.
     async fn fill(&mut self, session: &mut Session, end_of_turn: Instant) -> Result<(), Failure> {
         let mut until = end_of_turn;
-        while self.room > 0 && self.json.len() < JSON_BYTES_MAX && Instant::now() < until {
-            let records = session.fetch(until, self.room).await?;
+        while self.space > 0 && self.json.len() < MAX_JSON_BYTES && Instant::now() < until {
+            let records = session.fetch(until, self.space).await?;
             for of_topic in records.chunk_by(|a, b| a.topic == b.topic) {
                 // Brokers know the address from which the instance was created, not this request's.
                 self.call.authorize(Operation::Read, Resource::Topic(&of_topic[0].topic))?;
@@ -132,7 +132,7 @@ impl Page<'_> {
                 for left in of_topic[added..].chunk_by(|a, b| a.partition == b.partition) {
                     let at = TopicPartition { topic: left[0].topic.clone(), partition: left[0].partition };
                     session.fetcher.seek(at, StartAt::Offset(left[0].offset));
-                    self.room = 0;
+                    self.space = 0;
                 }
                 until = end_of_turn.min(Instant::now()) + LINGER;
             }
@@ -147,7 +147,7 @@ impl Page<'_> {
         for (index, record) in records.iter().enumerate() {
             let size = record.key.iter().chain(&record.value).map(Bytes::len).sum::<usize>();
             let is_first = self.json.is_empty();
-            if !is_first && (size > self.room || self.json.len() >= JSON_BYTES_MAX) {
+            if !is_first && (size > self.space || self.json.len() >= MAX_JSON_BYTES) {
                 return Ok(index);
             }
             if matches!(self.format, DataFormat::Schema(_)) {
@@ -158,14 +158,14 @@ impl Page<'_> {
                 Err(failure) if is_first => return Err(failure),
                 Err(_) => return Ok(index),
             }
-            (self.room, self.count) = (self.room.saturating_sub(size), self.count + 1);
+            (self.space, self.count) = (self.space.saturating_sub(size), self.count + 1);
             tokio::task::consume_budget().await;
         }
         Ok(records.len())
     }
 
     /// The connection takes the body in pieces, so a client that leaves early never gets to the last.
-    fn into_answer(self, receipt: Receipt) -> Answer {
+    fn into_response(self, receipt: Receipt) -> HandlerResult {
         let mut rest = admit(format!("[{}]", self.json))?;
         let headers = [(CONTENT_TYPE, self.format.media_type()), (CONTENT_LENGTH, rest.len().to_string())];
         self.call.proxy.metrics.update(|figures| figures.records_read += self.count);

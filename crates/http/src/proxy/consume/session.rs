@@ -12,8 +12,8 @@ use raftsman_types::{TopicId, TopicPartition, is_internal_topic};
 use tokio::time::Instant;
 
 use super::positions::{Offsets, Positions};
-use crate::proxy::answer::Failure;
 use crate::proxy::call::Call;
+use crate::proxy::response::Failure;
 
 const ILLEGAL_STATE: u16 = 40903;
 /// How long a change of positions waits for the ends of logs. Later reads go on asking for them.
@@ -40,7 +40,7 @@ pub(super) struct Session {
     /// The topics that the positions belong to. A deleted one has no id.
     topic_ids: BTreeMap<Arc<str>, Option<TopicId>>,
     pub positions: Positions,
-    pub answered_at: Instant,
+    pub responded_at: Instant,
     /// Whether the next read is likely to find records at once.
     pub has_backlog: bool,
     pub fetcher: Fetcher,
@@ -58,7 +58,7 @@ impl Session {
             partitions: BTreeSet::new(),
             topic_ids: BTreeMap::new(),
             positions: Positions::default(),
-            answered_at: Instant::now(),
+            responded_at: Instant::now(),
             fetcher: Fetcher::new(client.clone(), options),
             has_backlog: true,
             failure: None,

@@ -9,29 +9,29 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::encoder::{Choice, Encoder};
-use super::{ANSWER_FIELDS_BYTES, BODY_BYTES, Placement, find_topic, headers, memory_of};
+use super::{BODY_BYTES, Placement, RESPONSE_FIELDS_BYTES, find_topic, headers, memory_of};
 use crate::proxy::ProxyMetrics;
-use crate::proxy::answer::{Answer, Failure};
-use crate::proxy::call::{Call, PATIENCE};
+use crate::proxy::call::{Call, WAIT_TIMEOUT};
 use crate::proxy::fields::Field;
 use crate::proxy::media::{DataFormat, format_of_body};
+use crate::proxy::response::{Failure, HandlerResult};
 use crate::proxy::users::{Charge, User};
 
-const RECORDS_MAX: usize = 50_000;
+const MAX_RECORDS: usize = 50_000;
 /// An answer has this many bytes for each record, which [`memory_of`] includes, and `TEXTS_BYTES`
 /// more. So the first errors have their whole texts, and those of many more are cut.
 const OUTCOME_BYTES: usize = 256;
 const TEXTS_BYTES: usize = 16 << 10;
 
-pub(crate) async fn produce(call: Call, body: Body) -> Answer {
+pub(crate) async fn produce(call: Call, body: Body) -> HandlerResult {
     let (user, in_path) = (call.user()?, call.partition()?);
     let (body, mut charge) = call.read(&user, body, BODY_BYTES).await?;
     let format = format_of_body(call.header("content-type"))?;
     let names = ["records", "key_schema", "key_schema_id", "value_schema", "value_schema_id"];
     let [list, key_schema, key_id, value_schema, value_id] = Field::of_body(&body)?.fields(names)?;
-    let count = list.items("a record", RECORDS_MAX)?.len();
+    let count = list.items("a record", MAX_RECORDS)?.len();
     charge.add(&user, TEXTS_BYTES + count * size_of::<[Field<'_>; 4]>()).await?;
-    let given = list.items("a record", RECORDS_MAX)?.into_iter();
+    let given = list.items("a record", MAX_RECORDS)?.into_iter();
     let given = given.map(|it| it.fields(["key", "value", "partition", "headers"])).collect::<Result<Vec<_>, _>>()?;
     if given.is_empty() {
         return Err(list.invalid("must have at least one record"));
@@ -63,7 +63,7 @@ pub(crate) async fn produce(call: Call, body: Body) -> Answer {
     }
     drop(body);
     let metrics = call.proxy.metrics.clone();
-    let written = async move { write(&user, records, &metrics).await.into_answer([keys, values], charge) };
+    let written = async move { write(&user, records, &metrics).await.into_response([keys, values], charge) };
     tokio::spawn(written).await.map_err(|error| Failure::new(500, error.to_string()))
 }
 
@@ -80,7 +80,7 @@ fn choose(part: Part, is_used: bool, format: DataFormat, text: Field<'_>, id: Fi
 }
 
 async fn write(user: &User, records: Vec<(i32, ProducerRecord)>, metrics: &ProxyMetrics) -> Outcomes {
-    let (deadline, mut deliveries, mut outcomes) = (Instant::now() + PATIENCE, Vec::new(), Outcomes::default());
+    let (deadline, mut deliveries, mut outcomes) = (Instant::now() + WAIT_TIMEOUT, Vec::new(), Outcomes::default());
     for (partition, record) in records {
         deliveries.push(user.producer.send_until(record, partition, deadline).await);
     }
@@ -109,19 +109,19 @@ impl Outcomes {
             Err(failure) if self.count == 1 => failure.status(),
             Err(_) => self.status,
         };
-        let room = (TEXTS_BYTES + self.count * OUTCOME_BYTES).saturating_sub(self.json.len() + ANSWER_FIELDS_BYTES);
-        let entry = match outcome.map_err(|failure| failure.within(room)) {
+        let space = (TEXTS_BYTES + self.count * OUTCOME_BYTES).saturating_sub(self.json.len() + RESPONSE_FIELDS_BYTES);
+        let entry = match outcome.map_err(|failure| failure.within(space)) {
             Ok(it) => json!({ "partition": it.partition, "offset": it.offset, "error_code": null, "error": null }),
             Err(it) => json!({ "partition": null, "offset": null, "error_code": it.code, "error": it.message }),
         };
         self.json.extend([if self.count == 1 { "" } else { "," }, &entry.to_string()]);
     }
 
-    fn into_answer(mut self, encoders: [Encoder; 2], charge: Charge) -> Response {
+    fn into_response(mut self, encoders: [Encoder; 2], charge: Charge) -> Response {
         let [key_id, value_id] = encoders.map(|encoder| json!(encoder.schema.map(|schema| schema.version.id)));
         self.json.insert_str(0, r#"{"offsets":["#);
         self.json += &format!(r#"],"key_schema_id":{key_id},"value_schema_id":{value_id}}}"#);
-        (self.status, Body::from(charge.into_answer(self.json))).into_response()
+        (self.status, Body::from(charge.into_response(self.json))).into_response()
     }
 }
 

@@ -11,11 +11,11 @@ use raftsman_types::SubjectNameStrategy;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
-use crate::proxy::answer::Failure;
 use crate::proxy::call::{Call, escape};
 use crate::proxy::fields::Field;
 use crate::proxy::json::RawJson;
 use crate::proxy::media::DataFormat;
+use crate::proxy::response::Failure;
 
 const INVALID_SCHEMA: u16 = 42205;
 const REGISTRY_FAILED: u16 = 40801;
@@ -130,9 +130,9 @@ async fn register(call: &Call, subject: &Subject, format: Format, text: &str) ->
         ..RestRequest::default()
     };
     let response = call.proxy.schemas.serve(&call.caller, request).await;
-    let answer: Value = serde_json::from_str(&response.body).unwrap_or_default();
-    answer["id"].as_i64().and_then(|id| id.try_into().ok()).ok_or_else(|| {
-        let why = answer["message"].as_str().unwrap_or(&response.body);
+    let reply: Value = serde_json::from_str(&response.body).unwrap_or_default();
+    reply["id"].as_i64().and_then(|id| id.try_into().ok()).ok_or_else(|| {
+        let why = reply["message"].as_str().unwrap_or(&response.body);
         let (code, why) = match response.status {
             404 if !may_write => (INVALID_SCHEMA, "register it first, or set schema.registry.listener on this broker"),
             403 => (40301, why),

@@ -14,16 +14,16 @@ use raftsman_client::{ClientOptions, ProducerRecord, partition_for_key};
 use raftsman_metadata::TopicImage;
 use raftsman_types::{ErrorCode, validate_topic_name};
 
-use super::answer::Failure;
 use super::call::Call;
 use super::fields::Field;
 use super::metadata::partition_of;
+use super::response::Failure;
 
 /// The limit for a request of version 2, and for one record of version 3.
 const BODY_BYTES: usize = 8 << 20;
-const HEADERS_MAX: usize = 1_000;
+const MAX_HEADERS: usize = 1_000;
 /// What the answer for a record takes beside the text of its error.
-const ANSWER_FIELDS_BYTES: usize = 80;
+const RESPONSE_FIELDS_BYTES: usize = 80;
 
 /// The topic in the path. As for any producer, it is created if `auto.create.topics.enable` and the
 /// caller's rights allow that.
@@ -75,5 +75,5 @@ fn headers(list: Field<'_>) -> Result<Vec<(String, Option<bytes::Bytes>)>, Failu
         let [name, value] = header.fields(["name", "value"])?;
         Ok((name.required(Field::text)?, value.base64()?.map(Into::into)))
     };
-    list.items("a header", HEADERS_MAX)?.into_iter().map(header).collect()
+    list.items("a header", MAX_HEADERS)?.into_iter().map(header).collect()
 }

@@ -18,14 +18,14 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::encoder::{Choice, Encoder};
-use super::{ANSWER_FIELDS_BYTES, BODY_BYTES, Placement, find_topic, headers, memory_of};
+use super::{BODY_BYTES, Placement, RESPONSE_FIELDS_BYTES, find_topic, headers, memory_of};
 use crate::proxy::ProxyMetrics;
-use crate::proxy::answer::{Answer, Failure};
-use crate::proxy::call::{BODY_TIMEOUT, Call, PATIENCE, next_chunk};
+use crate::proxy::call::{BODY_TIMEOUT, Call, WAIT_TIMEOUT, next_chunk};
 use crate::proxy::clusters::cluster_id;
 use crate::proxy::fields::Field;
 use crate::proxy::json::ObjectSplitter;
 use crate::proxy::media::{DataFormat, format_of_body};
+use crate::proxy::response::{Failure, HandlerResult};
 use crate::proxy::users::{Charge, User};
 
 const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -47,7 +47,7 @@ const STRATEGIES: [(&str, SubjectNameStrategy); 3] = [
 /// A record that the producer has, and its answer without the offset.
 type Sent = Result<(Delivery, Value), Failure>;
 
-pub(crate) async fn produce(call: Call, body: Body) -> Answer {
+pub(crate) async fn produce(call: Call, body: Body) -> HandlerResult {
     cluster_id(&call)?;
     format_of_body(call.header("content-type"))?;
     let user = call.user()?;
@@ -59,7 +59,7 @@ pub(crate) async fn produce(call: Call, body: Body) -> Answer {
     let mut writer = Writer { call, user, placement, encoders: [None, None], refreshed: Instant::now() };
     let ((sent, settling), (lines, mut unread)) = (mpsc::channel(IN_FLIGHT), mpsc::channel(UNREAD_LINES));
     tokio::spawn(boxed(async move {
-        tokio::join!(writer.write_all(first, objects, sent), answer_all(settling, lines, metrics))
+        tokio::join!(writer.write_all(first, objects, sent), respond_to_all(settling, lines, metrics))
     }));
     let lines =
         futures::stream::poll_fn(move |context| unread.poll_recv(context).map(|next| next.map(Ok::<_, Infallible>)));
@@ -68,19 +68,23 @@ pub(crate) async fn produce(call: Call, body: Body) -> Answer {
 
 /// Answers records in their order. If the client is gone or does not read, no more are taken, and
 /// those under way are still waited for.
-async fn answer_all(mut settling: mpsc::Receiver<(Sent, Charge)>, lines: mpsc::Sender<Bytes>, metrics: ProxyMetrics) {
+async fn respond_to_all(
+    mut settling: mpsc::Receiver<(Sent, Charge)>,
+    lines: mpsc::Sender<Bytes>,
+    metrics: ProxyMetrics,
+) {
     let mut is_read = true;
     while let Some((sent, charge)) = settling.recv().await {
         let settled = async {
-            let (delivery, mut answer) = sent?;
-            answer["offset"] = delivery.await?.offset.into();
-            Ok(answer)
+            let (delivery, mut response) = sent?;
+            response["offset"] = delivery.await?.offset.into();
+            Ok(response)
         };
         let settled: Result<Value, Failure> = settled.await;
         metrics.count_record(settled.as_ref().err().map(|failure| failure.code));
-        let room = charge.bytes().max(LINE_BYTES) - ANSWER_FIELDS_BYTES;
-        let line = format!("{}\r\n", settled.unwrap_or_else(|failure| failure.within(room).to_json()));
-        if is_read && lines.send_timeout(charge.into_answer(line), BODY_TIMEOUT).await.is_err() {
+        let space = charge.bytes().max(LINE_BYTES) - RESPONSE_FIELDS_BYTES;
+        let line = format!("{}\r\n", settled.unwrap_or_else(|failure| failure.within(space).to_json()));
+        if is_read && lines.send_timeout(charge.into_response(line), BODY_TIMEOUT).await.is_err() {
             is_read = false;
             settling.close();
         }
@@ -105,7 +109,7 @@ impl Objects {
                 return Err(Failure::new(413, format!("a record may have at most {BODY_BYTES} bytes of JSON")));
             }
             // The answer to a short, invalid object takes memory, too.
-            charge.add_within(PATIENCE, user, piece.len() + end.map_or(0, |_| LINE_BYTES)).await?;
+            charge.add_within(WAIT_TIMEOUT, user, piece.len() + end.map_or(0, |_| LINE_BYTES)).await?;
             object.extend_from_slice(&piece);
             if end.is_some() {
                 object.shrink_to_fit();
@@ -157,7 +161,7 @@ impl Writer {
         let [partition, header_list, key, value, timestamp] =
             Field::of_body(object)?.fields(["partition_id", "headers", "key", "value", "timestamp"])?;
         let (topic, time) = (self.placement.topic.name.clone(), time(timestamp)?);
-        let mut answer = json!({
+        let mut response = json!({
             "error_code": 200,
             "cluster_id": self.call.parameter("cluster"),
             "topic_name": &*topic,
@@ -168,21 +172,21 @@ impl Writer {
             partition: partition.number()?,
             timestamp_ms: Some(time.timestamp_millis()),
             headers: headers(header_list)?,
-            key: self.encode(Part::Key, key, &mut answer, charge).await?,
-            value: self.encode(Part::Value, value, &mut answer, charge).await?,
+            key: self.encode(Part::Key, key, &mut response, charge).await?,
+            value: self.encode(Part::Value, value, &mut response, charge).await?,
         };
         let partition = self.placement.partition(&record)?;
-        answer["partition_id"] = partition.into();
-        charge.add_within(PATIENCE, &self.user, memory_of(&record)).await?;
-        Ok((self.user.producer.send_until(record, partition, Instant::now() + PATIENCE).await?, answer))
+        response["partition_id"] = partition.into();
+        charge.add_within(WAIT_TIMEOUT, &self.user, memory_of(&record)).await?;
+        Ok((self.user.producer.send_until(record, partition, Instant::now() + WAIT_TIMEOUT).await?, response))
     }
 
-    /// Also describes the key or value in `answer`.
+    /// Also describes the key or value in `response`.
     async fn encode(
         &mut self,
         part: Part,
         given: Field<'_>,
-        answer: &mut Value,
+        response: &mut Value,
         charge: &mut Charge,
     ) -> Result<Option<Bytes>, Failure> {
         let names = ["type", "subject", "subject_name_strategy", "schema_id", "schema_version", "schema", "data"];
@@ -209,7 +213,7 @@ impl Writer {
         // An idle stream is not charged for what it keeps.
         let encoder = if choice.memory() <= KEPT_CHOICE_BYTES { &last.insert((choice, encoder)).1 } else { &encoder };
         let bytes = encoder.encode(data).await?;
-        let described = &mut answer[if part == Part::Key { "key" } else { "value" }];
+        let described = &mut response[if part == Part::Key { "key" } else { "value" }];
         *described = json!({ "type": encoder.format.name().to_uppercase(), "size": bytes.as_ref().map(Bytes::len) });
         if let Some(version) = encoder.schema.as_ref().map(|schema| &schema.version) {
             described["subject"] = version.subject.as_str().into();

@@ -81,7 +81,7 @@ fn aborted_transactions_are_read_without_waiting() {
     let index = rig.file_names(".txnindex").into_iter().find(|name| !rig.content(name).is_empty()).expect("one has it");
     rig.replace(&index, b"not an index");
     let error = rig.log.aborted_transactions(0, 100).expect_err("damaged");
-    assert!(matches!(&error, ReadError::Storage(error) if error.is_damage()), "{error}");
+    assert!(matches!(&error, ReadError::Storage(error) if error.is_corruption()), "{error}");
     rig.restart();
     assert_eq!(rig.log.aborted_transactions(0, 100).expect("read"), expected);
 }
@@ -173,5 +173,5 @@ fn a_sequential_reader_needs_no_index_but_still_detects_corruption() {
     let mut content = rig.content("00000000000000000000.log");
     content[end_of_batch - 2] ^= 1;
     rig.replace("00000000000000000000.log", &content);
-    assert!(matches!(next(39), Err(ReadError::Damaged { .. })));
+    assert!(matches!(next(39), Err(ReadError::Corrupt { .. })));
 }

@@ -390,7 +390,7 @@ fn batches_stay_compressed_as_they_were() {
 }
 
 #[test]
-fn compaction_reports_damage_and_does_not_rewrite_it() {
+fn compaction_reports_corruption_and_does_not_rewrite_it() {
     let mut rig = filled();
     rig.fs.kill();
     let file = rig.file(&rig.file_names(".log")[0]);
@@ -399,12 +399,12 @@ fn compaction_reports_damage_and_does_not_rewrite_it() {
     let before = rig.content(&rig.file_names(".log")[0]);
     let mut compaction = rig.log.begin_compaction(60, limits(), NOW).expect("begun").expect("something");
     let error = compaction.read_keys(&Unlimited).expect_err("damage");
-    assert!(matches!(error, CompactionError::Damaged { offset: 0, .. }), "{error}");
+    assert!(matches!(error, CompactionError::Corrupt { offset: 0, .. }), "{error}");
     assert_eq!(rig.content(&rig.file_names(".log")[0]), before);
 }
 
 #[test]
-fn a_log_changed_during_a_compaction_refuses_its_result() {
+fn a_log_changed_during_a_compaction_rejects_its_result() {
     type Change = fn(&mut Log);
     let changes: [Change; 4] = [
         |log| {

@@ -114,8 +114,8 @@ fn deferred_appends_survive_a_full_disk() {
         assert_eq!(rig.content(LOG).len() as u64, used, "half a batch is left");
     }
     rig.log.defer_writes(false);
-    let refused = rig.log.append_as_leader(batch(1, 50), LeaderEpoch(0), NOW);
-    assert!(refused.is_err(), "the deferred appends before it do not fit on the disk");
+    let rejected = rig.log.append_as_leader(batch(1, 50), LeaderEpoch(0), NOW);
+    assert!(rejected.is_err(), "the deferred appends before it do not fit on the disk");
     assert_eq!(rig.all(), all);
 
     rig.fs.set_capacity(None);

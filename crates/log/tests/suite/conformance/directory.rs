@@ -137,7 +137,7 @@ fn meta_properties_keep_version_0_until_there_is_an_id() {
 }
 
 #[test]
-fn a_damaged_meta_properties_is_an_error() {
+fn a_corrupt_meta_properties_is_an_error() {
     let fs = MemoryFs::new();
     drop(directory(&fs));
     let whole = "version=1\ncluster.id=kVTQiJDNRlSb4ZNXo2IT5A\nnode.id=3\ndirectory.id=nv4hwGjJTYmYJDFa9B9SFw\n";

@@ -65,7 +65,7 @@ fn an_epoch_removed_at_the_end_is_gone_for_good_when_records_follow() {
 }
 
 #[test]
-fn stale_leaders_are_refused() {
+fn stale_leaders_are_rejected() {
     let mut rig = Rig::new(LogConfig::default());
     rig.append(batch(1, 0), 5);
     let error = rig.log.append_as_leader(batch(1, 1), LeaderEpoch(4), NOW).expect_err("stale");

@@ -37,7 +37,7 @@ fn compacted_logs_may_have_gaps() {
 }
 
 #[test]
-fn damaged_bytes_are_refused() {
+fn corrupt_bytes_are_rejected() {
     let good = stored_batch(2, 0, 0);
     for at in 16..good.len() {
         let mut rig = Rig::new(LogConfig::default());

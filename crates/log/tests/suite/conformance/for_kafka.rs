@@ -139,7 +139,7 @@ fn a_clean_shutdown_stays_marked_and_a_small_log_gets_its_indexes() {
 }
 
 #[test]
-fn what_kafkas_cleaner_removes_afterwards_is_no_damage() {
+fn what_kafkas_cleaner_removes_afterwards_is_no_corruption() {
     let mut rig = Rig::new(LogConfig { segment_bytes: 100, ..LogConfig::default() });
     rig.append_batches(3, 1);
     rig.log.close(NOW).unwrap();

@@ -61,7 +61,7 @@ fn an_index_entry_may_have_the_position_of_an_earlier_batch() {
 }
 
 #[test]
-fn gaps_that_the_cleaner_left_between_segments_never_count_as_damage() {
+fn gaps_that_the_cleaner_left_between_segments_never_count_as_corruption() {
     for (clean, recovery_point) in [(true, 31), (false, 30), (false, 0)] {
         let mut rig = kafkas_rig(LogConfig { segment_bytes: 100, ..compacted() });
         put_segment(&rig, 0, []);
@@ -169,11 +169,11 @@ fn the_records_of_all_formats_are_visited_up_to_a_torn_tail() {
 }
 
 #[test]
-fn a_forecast_has_the_room_that_old_messages_need_and_those_that_are_damaged() {
+fn a_forecast_has_the_space_that_old_messages_need_and_those_that_are_corrupt() {
     let place = tempfile::tempdir().unwrap();
-    let forecast = |folder: &Path| {
+    let forecast = |directory: &Path| {
         let mut forecast = ConversionForecast::default();
-        forecast.add(folder).unwrap();
+        forecast.add(directory).unwrap();
         forecast
     };
     assert_eq!(forecast(&place.path().join("vanished-0")).needed_bytes(), 0);
@@ -184,8 +184,8 @@ fn a_forecast_has_the_room_that_old_messages_need_and_those_that_are_damaged() {
     assert_eq!((torn.bytes, torn.problems.len()), (messages.len() as u64, 0));
     assert!(torn.needed_bytes() > (64 << 20) + torn.bytes);
     std::fs::write(place.path().join(name(2, "log")), stored_batch(1, 2, 0)).unwrap();
-    let damaged = forecast(place.path());
-    assert!(matches!(&damaged.problems[..], [it] if it.contains("0.log is corrupt at position")), "{damaged:?}");
+    let corrupt = forecast(place.path());
+    assert!(matches!(&corrupt.problems[..], [it] if it.contains("0.log is corrupt at position")), "{corrupt:?}");
 }
 
 #[test]

@@ -12,10 +12,10 @@ use super::rig::{DIRECTORY, NOW, Rig, batch, producer_batch, small_segments};
 #[test]
 fn a_log_stays_valid_wherever_the_disk_becomes_full() {
     // Segments with preallocation ask for more space and continue without it.
-    for (room, preallocate) in (0..4_000).step_by(13).map(|room| (room, room % 2 == 0)) {
+    for (space, preallocate) in (0..4_000).step_by(13).map(|space| (space, space % 2 == 0)) {
         let mut rig = Rig::new(LogConfig { preallocate, ..small_segments() });
         let used = used_bytes(&rig);
-        rig.fs.set_capacity(Some(used + room));
+        rig.fs.set_capacity(Some(used + space));
         let mut appended = 0;
         loop {
             let next =
@@ -23,17 +23,17 @@ fn a_log_stays_valid_wherever_the_disk_becomes_full() {
             match rig.log.append_as_leader(next, LeaderEpoch(0), NOW) {
                 Ok(info) => assert_eq!(info.first_offset, i64::from(appended)),
                 Err(AppendError::Storage(error)) if error.is_out_of_space() => break,
-                Err(other) => panic!("with {room} bytes: {other}"),
+                Err(other) => panic!("with {space} bytes: {other}"),
             }
             appended += 1;
             assert!(appended < 1_000, "the disk never fills");
         }
-        assert!(rig.log.offline_error().is_none(), "with {room} bytes");
-        assert_eq!(rig.log.log_end_offset(), i64::from(appended), "with {room} bytes");
+        assert!(rig.log.offline_error().is_none(), "with {space} bytes");
+        assert_eq!(rig.log.log_end_offset(), i64::from(appended), "with {space} bytes");
         assert_eq!(rig.all().len() as i32, appended, "reads go on");
         let log_bytes: u64 = rig.file_names(".log").iter().map(|name| rig.content(name).len() as u64).sum();
-        assert_eq!(log_bytes, rig.log.size_in_bytes(), "with {room} bytes: half a batch is left");
-        assert_eq!(rig.file_names(".tmp"), [""; 0], "with {room} bytes: half a file is left");
+        assert_eq!(log_bytes, rig.log.size_in_bytes(), "with {space} bytes: half a batch is left");
+        assert_eq!(rig.file_names(".tmp"), [""; 0], "with {space} bytes: half a file is left");
 
         rig.fs.set_capacity(None);
         let next =
@@ -42,12 +42,12 @@ fn a_log_stays_valid_wherever_the_disk_becomes_full() {
         let all = rig.all();
         rig.fs.kill();
         rig.open_again(false, 0);
-        assert_eq!(rig.all(), all, "with {room} bytes");
+        assert_eq!(rig.all(), all, "with {space} bytes");
     }
 }
 
 #[test]
-fn retention_makes_room_on_a_full_disk() {
+fn retention_makes_space_on_a_full_disk() {
     let mut rig = Rig::new(small_segments());
     rig.append_batches(20, 2);
     let end = rig.log.log_end_offset();

@@ -12,40 +12,40 @@ fn filled() -> Rig {
 }
 
 /// The results of all lookups a reader can make.
-fn answers(rig: &Rig) -> Vec<(Offset, Offset)> {
+fn responds(rig: &Rig) -> Vec<(Offset, Offset)> {
     let log = &rig.log;
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for from in 0..log.log_end_offset() {
         let data = log.read(from, 1, Offset::MAX, true).expect("readable");
         let first = raftsman_records::RecordBatch::parse(data.chunks[0].clone()).expect("a batch");
         assert!(first.base_offset() <= from && from <= first.last_offset());
-        answers.push((first.base_offset(), data.next_offset));
+        responses.push((first.base_offset(), data.next_offset));
         let timestamp = NOW.0 + from;
         let found = log.offset_for_timestamp(timestamp).expect("readable");
-        answers.push(found.map_or((-1, -1), |(offset, timestamp, _)| (offset, timestamp)));
+        responses.push(found.map_or((-1, -1), |(offset, timestamp, _)| (offset, timestamp)));
     }
-    answers.push(log.max_timestamp().expect("readable").expect("a record"));
-    answers
+    responses.push(log.max_timestamp().expect("readable").expect("a record"));
+    responses
 }
 
 #[test]
 fn lookups_find_every_offset_and_timestamp() {
     let rig = filled();
     assert!(rig.log.segment_count() > 5);
-    for (i, (base, next)) in answers(&rig).into_iter().step_by(2).take(120).enumerate() {
+    for (i, (base, next)) in responds(&rig).into_iter().step_by(2).take(120).enumerate() {
         let expected = i as i64 / 3 * 3;
         assert_eq!((base, next), (expected, expected + 3));
     }
 }
 
 #[test]
-fn damaged_indexes_are_detected_and_rebuilt() {
+fn corrupt_indexes_are_detected_and_rebuilt() {
     let good = filled();
-    let expected = answers(&good);
+    let expected = responds(&good);
     let names: Vec<String> = ["index", "timeindex"].iter().flat_map(|suffix| good.file_names(suffix)).collect();
     assert!(names.len() > 10);
-    type Damage = fn(Vec<u8>) -> Option<Vec<u8>>;
-    let damages: Vec<(&str, Damage)> = vec![
+    type Corruption = fn(Vec<u8>) -> Option<Vec<u8>>;
+    let corruptions: Vec<(&str, Corruption)> = vec![
         ("missing", |_| None),
         ("empty", |_| Some(Vec::new())),
         ("cut in an entry", |mut bytes| {
@@ -63,13 +63,13 @@ fn damaged_indexes_are_detected_and_rebuilt() {
         ("garbage", |bytes| Some(vec![0xa5; bytes.len()])),
     ];
     for name in &names {
-        for (what, damage) in &damages {
+        for (what, corruption) in &corruptions {
             // A time index truncated at an entry cannot be told from a valid one.
             if *what == "empty" && name.ends_with(".timeindex") {
                 continue;
             }
             let mut rig = filled();
-            match damage(rig.content(name)) {
+            match corruption(rig.content(name)) {
                 Some(content) => rig.replace(name, &content),
                 None => {
                     let path = std::path::Path::new(super::rig::DIRECTORY).join(name);
@@ -77,11 +77,11 @@ fn damaged_indexes_are_detected_and_rebuilt() {
                 }
             }
             rig.open_again(true, rig.log.recovery_point());
-            assert!(answers(&rig) == expected, "{name} {what}");
+            assert!(responds(&rig) == expected, "{name} {what}");
             // The second start must find valid indexes.
             let rebuilt = rig.restart();
             assert_eq!(rebuilt.rebuilt_indexes, 0, "{name} {what}");
-            assert!(answers(&rig) == expected, "{name} {what}, later");
+            assert!(responds(&rig) == expected, "{name} {what}, later");
         }
     }
 }
@@ -89,7 +89,7 @@ fn damaged_indexes_are_detected_and_rebuilt() {
 #[test]
 fn the_index_of_another_segment_is_not_believed() {
     let mut rig = filled();
-    let expected = answers(&rig);
+    let expected = responds(&rig);
     for suffix in [".index", ".timeindex"] {
         let names = rig.file_names(suffix);
         let (first, last) = (rig.content(&names[0]), rig.content(&names[names.len() - 2]));
@@ -97,7 +97,7 @@ fn the_index_of_another_segment_is_not_believed() {
         rig.replace(&names[names.len() - 2], &first);
     }
     rig.open_again(true, rig.log.recovery_point());
-    assert!(answers(&rig) == expected);
+    assert!(responds(&rig) == expected);
 }
 
 #[test]

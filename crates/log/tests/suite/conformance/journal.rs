@@ -350,7 +350,7 @@ fn the_mark_stays_until_the_journal_is_removed() {
 }
 
 #[test]
-fn a_damaged_frame_before_a_good_one_is_not_taken_for_the_end() {
+fn a_corrupt_frame_before_a_good_one_is_not_taken_for_the_end() {
     let world = World::journalled();
     world.fs.crash();
     let path = journal_files(&world.fs).remove(0);
@@ -376,7 +376,7 @@ fn a_journal_is_not_replayed_where_another_program_may_have_written() {
 }
 
 #[test]
-fn a_replay_on_a_full_disk_takes_its_room_from_the_journal_or_asks_for_some() {
+fn a_replay_on_a_full_disk_takes_its_space_from_the_journal_or_asks_for_some() {
     let world = World::journalled();
     world.fs.crash();
     let taken = || u64::MAX - 1 - world.fs.space(Path::new(DATA)).expect("measured").free;
@@ -390,7 +390,7 @@ fn a_replay_on_a_full_disk_takes_its_room_from_the_journal_or_asks_for_some() {
 }
 
 #[test]
-fn the_files_grow_when_they_are_crowded_and_the_disk_has_room() {
+fn the_files_grow_when_they_are_crowded_and_the_disk_has_space() {
     for (free, grown) in [(40 << 20, 1 << 20), (200 << 20, 3 << 20)] {
         let mut world = World::new();
         world.fs.set_capacity(Some(free));

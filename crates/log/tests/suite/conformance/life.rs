@@ -62,7 +62,7 @@ enum Step {
     Later,
     /// A clean restart, which finds one of the producer snapshots damaged.
     Restart {
-        damaged: usize,
+        corrupt: usize,
     },
     Die {
         survival: u8,
@@ -87,7 +87,7 @@ fn step() -> impl Strategy<Value = Step> {
         2 => Just(Step::Flush),
         3 => (2usize..12).prop_map(|keys| Step::Compact { keys }),
         1 => Just(Step::Later),
-        1 => (0usize..20).prop_map(|damaged| Step::Restart { damaged }),
+        1 => (0usize..20).prop_map(|corrupt| Step::Restart { corrupt }),
         2 => (0u8..50).prop_map(|survival| Step::Die { survival }),
         1 => Just(Step::TakeOver),
     ]
@@ -273,10 +273,10 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step) {
             model.compacted = model.compacted.max(rig.log.compacted_upto());
         }
         Step::Later => model.now += DAY_MS,
-        Step::Restart { damaged } => {
+        Step::Restart { corrupt } => {
             let compacted = rig.log.compacted_upto();
             rig.log.close(NOW).expect("closed");
-            if let Some(snapshot) = rig.file_names(".snapshot").get(*damaged) {
+            if let Some(snapshot) = rig.file_names(".snapshot").get(*corrupt) {
                 rig.replace(snapshot, b"damaged");
             }
             let recovery = rig.open_again(true, rig.log.recovery_point());

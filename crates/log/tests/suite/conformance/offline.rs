@@ -68,7 +68,7 @@ fn any_failed_change_takes_the_log_offline() {
 }
 
 #[test]
-fn refused_batches_do_not_take_it_offline() {
+fn rejected_batches_do_not_take_it_offline() {
     let mut rig = Rig::new(raftsman_log::LogConfig { max_message_bytes: 200, ..small_segments() });
     let error = rig.log.append_as_leader(batch(20, 0), LeaderEpoch(0), NOW).expect_err("too large");
     assert_eq!(error.error_code(), raftsman_types::ErrorCode::MessageTooLarge);

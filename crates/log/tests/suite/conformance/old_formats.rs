@@ -157,7 +157,7 @@ fn a_broken_old_message_is_cut_off_only_if_it_was_not_flushed() {
     *messages.last_mut().unwrap() ^= 1;
     rig.replace(&name(16), &messages);
     let error = rig.try_open(false, 20).unwrap_err();
-    assert!(matches!(error, LogError::DamagedBelowRecoveryPoint { offset: 19, .. }), "{error}");
+    assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { offset: 19, .. }), "{error}");
     assert_eq!(rig.open_again(false, 16).truncated_bytes, messages.len() as u64 / 4);
     assert_eq!(rig.log.log_end_offset(), 19);
 }

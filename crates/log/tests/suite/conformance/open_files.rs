@@ -339,8 +339,8 @@ fn a_truncation_starts_only_if_it_can_open_its_files() {
     }
     let whole = read_all(&many.logs[0]);
     many.memory.set_handles_max(0);
-    for refused in [many.logs[0].truncate_to(7).map(|_| ()), many.logs[0].reset_to(3)] {
-        let Err(LogError::Storage(error)) = refused else { panic!("it was begun") };
+    for rejected in [many.logs[0].truncate_to(7).map(|_| ()), many.logs[0].reset_to(3)] {
+        let Err(LogError::Storage(error)) = rejected else { panic!("it was begun") };
         assert!(error.is_out_of_files(), "{error}");
     }
     assert!(many.logs[0].offline_error().is_none());
@@ -377,15 +377,15 @@ fn a_restarted_log_keeps_its_producers_without_file_descriptors() {
             rig.log.assign_epoch_start(LeaderEpoch(2), 102).unwrap();
             rig.log.flush(NOW).unwrap();
             rig.fs.set_handles_left(files);
-            let refused = rig.log.append_as_follower(stored_batch(5, 100, 3), NOW).is_err();
+            let rejected = rig.log.append_as_follower(stored_batch(5, 100, 3), NOW).is_err();
             rig.fs.set_handles_left(u64::MAX);
-            met += i32::from(refused);
+            met += i32::from(rejected);
             if let Some(error) = rig.log.offline_error() {
-                assert!(refused && error.to_string().contains("part of a change was made"), "{error}");
+                assert!(rejected && error.to_string().contains("part of a change was made"), "{error}");
                 continue;
             }
             assert_eq!(rig.log.producer_count(), 1, "with {files} files");
-            if again && refused {
+            if again && rejected {
                 rig.log.append_as_follower(stored_batch(5, 100, 3), NOW).unwrap();
             }
             if again {

@@ -6,7 +6,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, WallTime
 
 use super::rig::{NOW, Rig, batch, marker, producer_batch, small_segments};
 
-fn refused(rig: &mut Rig, id: i64, epoch: i16, sequence: i32) -> AppendError {
+fn rejected(rig: &mut Rig, id: i64, epoch: i16, sequence: i32) -> AppendError {
     let before = rig.log.log_end_offset();
     let error = rig
         .log
@@ -33,18 +33,18 @@ fn repeats_of_the_last_five_get_the_first_offsets() {
     assert_eq!(rig.log.log_end_offset(), end, "a repeat appends nothing");
     // These repeats are too old to be recognised, so they are refused and not reported as written.
     for i in 0..2 {
-        assert_eq!(refused(&mut rig, 5, 0, 2 * i).error_code(), ErrorCode::OutOfOrderSequenceNumber);
+        assert_eq!(rejected(&mut rig, 5, 0, 2 * i).error_code(), ErrorCode::OutOfOrderSequenceNumber);
     }
 }
 
 #[test]
-fn gaps_are_refused_and_say_what_was_expected() {
+fn gaps_are_rejected_and_say_what_was_expected() {
     let mut rig = Rig::new(LogConfig::default());
     rig.append(producer_batch(5, 0, 0, 3), 0);
-    let error = refused(&mut rig, 5, 0, 4);
+    let error = rejected(&mut rig, 5, 0, 4);
     assert!(matches!(error, AppendError::OutOfOrderSequence { expected: 3, got: 4, .. }), "{error}");
     // The batch overlaps with an earlier one, but does not repeat it.
-    assert_eq!(refused(&mut rig, 5, 0, 1).error_code(), ErrorCode::OutOfOrderSequenceNumber);
+    assert_eq!(rejected(&mut rig, 5, 0, 1).error_code(), ErrorCode::OutOfOrderSequenceNumber);
     rig.append(producer_batch(5, 0, 3, 1), 0);
 }
 
@@ -64,10 +64,10 @@ fn sequences_go_on_at_zero_after_the_largest() {
 fn a_new_epoch_starts_at_zero_and_fences_the_old_one() {
     let mut rig = Rig::new(LogConfig::default());
     rig.append(producer_batch(5, 0, 0, 3), 0);
-    let error = refused(&mut rig, 5, 1, 3);
+    let error = rejected(&mut rig, 5, 1, 3);
     assert!(matches!(error, AppendError::OutOfOrderSequence { expected: 0, got: 3, .. }), "{error}");
     rig.append(producer_batch(5, 1, 0, 1), 0);
-    assert_eq!(refused(&mut rig, 5, 0, 3).error_code(), ErrorCode::InvalidProducerEpoch);
+    assert_eq!(rejected(&mut rig, 5, 0, 3).error_code(), ErrorCode::InvalidProducerEpoch);
     // The sequence of the old epoch's first batch is not a repeat in the new epoch.
     assert_eq!(rig.append(producer_batch(5, 1, 0, 1), 0).duplicate_of, Some((3, 3)));
 }
@@ -98,7 +98,7 @@ fn check_after(mut reopen: impl FnMut(&mut Rig)) {
             let original = end - 8 + 2 * id - 6 * i64::from(back);
             assert_eq!(info.duplicate_of, Some((original, original + 1)), "producer {id}, {back} back");
         }
-        assert_eq!(refused(&mut rig, id, 0, 25).error_code(), ErrorCode::OutOfOrderSequenceNumber);
+        assert_eq!(rejected(&mut rig, id, 0, 25).error_code(), ErrorCode::OutOfOrderSequenceNumber);
     }
     for id in 1..=3 {
         rig.append(producer_batch(id, 0, 24, 1), 0);
@@ -152,7 +152,7 @@ fn a_truncation_restores_the_earlier_producer_state() {
         let last = target as i32 - 2;
         assert_eq!(rig.append(producer_batch(1, 0, last, 2), 0).duplicate_of, Some((target - 2, target - 1)));
         assert!(matches!(
-            refused(&mut rig, 1, 0, last + 4),
+            rejected(&mut rig, 1, 0, last + 4),
             AppendError::OutOfOrderSequence { expected, .. } if expected == last + 2
         ));
     }
@@ -344,7 +344,7 @@ fn a_truncation_restores_producers_of_a_log_recovered_empty() {
     rig.append(producer_batch(5, 0, 2, 2), 0);
     assert_eq!(rig.log.truncate_to(2).expect("cut"), 2);
     assert_eq!(rig.append(producer_batch(5, 0, 0, 2), 0).duplicate_of, Some((0, 1)), "it is still there");
-    assert_eq!(refused(&mut rig, 5, 0, 4).error_code(), ErrorCode::OutOfOrderSequenceNumber);
+    assert_eq!(rejected(&mut rig, 5, 0, 4).error_code(), ErrorCode::OutOfOrderSequenceNumber);
 }
 
 /// The producers of deleted batches are handed over to a replica that starts after those batches,
@@ -366,7 +366,7 @@ fn producers_of_deleted_records_are_handed_over() {
     for _ in 0..2 {
         assert_eq!(follower.append(producer_batch(5, 0, 0, 2), 0).duplicate_of, Some((0, 1)));
         assert_eq!(follower.append(producer_batch(6, 0, 0, 2), 0).duplicate_of, Some((2, 3)));
-        assert_eq!(refused(&mut follower, 6, 0, 4).error_code(), ErrorCode::OutOfOrderSequenceNumber);
+        assert_eq!(rejected(&mut follower, 6, 0, 4).error_code(), ErrorCode::OutOfOrderSequenceNumber);
         follower.open_again(false, 4);
     }
     follower.append(producer_batch(6, 0, 2, 2), 0);

@@ -51,7 +51,7 @@ fn each_derived_file_is_rebuilt_as_it_was() {
         corrupt(&rig, name, how);
         if name.ends_with(".txnindex") {
             let error = rig.log.aborted_transactions(0, Offset::MAX).expect_err(name);
-            assert!(matches!(&error, ReadError::Storage(error) if error.is_damage()), "{name}: {error}");
+            assert!(matches!(&error, ReadError::Storage(error) if error.is_corruption()), "{name}: {error}");
         }
         if name.ends_with(".index") || name.ends_with(".timeindex") {
             assert_eq!(rig.all().len(), original.all().len(), "reads do not depend on {name}");
@@ -73,8 +73,8 @@ fn nothing_is_rebuilt_from_corrupt_batches() {
     let mut rig = with_transactions();
     let index = rig.content("00000000000000000000.index");
     corrupt(&rig, "00000000000000000000.log", 0);
-    assert!(matches!(rig.log.rebuild_indexes(0), Err(ReadError::Damaged { .. })));
+    assert!(matches!(rig.log.rebuild_indexes(0), Err(ReadError::Corrupt { .. })));
     assert_eq!(rig.content("00000000000000000000.index"), index);
     corrupt(&rig, "00000000000000000000.txnindex", 2);
-    assert!(matches!(rig.log.restore_side_files(), Err(ReadError::Damaged { .. })));
+    assert!(matches!(rig.log.restore_side_files(), Err(ReadError::Corrupt { .. })));
 }

@@ -152,7 +152,7 @@ fn batches_of_another_history_or_with_a_wrong_checksum_are_rejected() {
         assert!(!repair.fill(&CopiedRange { offsets, batches }).unwrap());
     }
     assert_eq!(repair.missing(), Vec::from_iter(Some(12..15)));
-    assert!(repair.write(NOW).unwrap_err().is_damage());
+    assert!(repair.write(NOW).unwrap_err().is_corruption());
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn zeros_after_the_last_batch_are_cut_off() {
 }
 
 #[test]
-fn damage_below_the_recovery_point_is_reported_and_nothing_is_truncated() {
+fn corruption_below_the_recovery_point_is_reported_and_nothing_is_truncated() {
     let (mut rig, ends) = three_batches();
     rig.log.flush(NOW).expect("flushed");
     rig.log.recovery_point_checkpointed(6).expect("noted");
@@ -74,7 +74,7 @@ fn damage_below_the_recovery_point_is_reported_and_nothing_is_truncated() {
     content[ends[1] as usize + 70] ^= 1;
     rig.replace(FIRST, &content);
     let error = rig.try_open(false, 6).expect_err("damage");
-    let LogError::DamagedBelowRecoveryPoint { position, offset, recovery_point, .. } = error else {
+    let LogError::CorruptBelowRecoveryPoint { position, offset, recovery_point, .. } = error else {
         panic!("{error}");
     };
     assert_eq!((position, offset, recovery_point), (ends[1], 2, 6));
@@ -92,7 +92,7 @@ fn missing_flushed_data_is_reported() {
         rig.log.recovery_point_checkpointed(6).expect("noted");
         rig.file(FIRST).set_length(ends[2]).expect("cut");
         let error = rig.try_open(clean, 6).expect_err("damage");
-        assert!(matches!(error, LogError::DamagedBelowRecoveryPoint { offset: 4, .. }), "{error}");
+        assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { offset: 4, .. }), "{error}");
     }
 }
 
@@ -118,9 +118,9 @@ fn a_missing_segment_is_reported_or_ends_the_log() {
     raftsman_log::fs::FileSystem::remove_file(&rig.fs, &lost).expect("removed");
 
     let error = rig.try_open(false, 24).expect_err("flushed data is gone");
-    assert!(matches!(error, LogError::DamagedBelowRecoveryPoint { .. }), "{error}");
+    assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { .. }), "{error}");
     let error = rig.try_open(true, 24).expect_err("flushed data is gone");
-    assert!(matches!(error, LogError::DamagedBelowRecoveryPoint { .. }), "{error}");
+    assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { .. }), "{error}");
 
     let recovery = rig.open_again(false, middle);
     assert_eq!(rig.log.log_end_offset(), middle);

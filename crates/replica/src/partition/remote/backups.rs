@@ -38,7 +38,7 @@ impl Remote {
     pub fn abandoned_since(&self, image: &MetadataImage) -> BTreeMap<TopicId, u64> {
         let mut known = self.backups.abandoned.lock();
         let since = |topic_id: &TopicId| (*topic_id, known.get(topic_id).copied().unwrap_or(image.version));
-        *known = image.abandoned_folders.keys().map(since).collect();
+        *known = image.abandoned_prefixes.keys().map(since).collect();
         known.clone()
     }
 }

@@ -21,13 +21,13 @@ const KEPT_UNREAD: Duration = Duration::from_secs(5);
 pub(super) const KEPT_IN_USE: Duration = Duration::from_secs(1);
 /// A load that has not been asked for again within this time leaves the line.
 const ASKED_WITHIN: Duration = Duration::from_secs(5);
-const WAITING_MAX: usize = 20_000;
+const MAX_WAITING: usize = 20_000;
 /// A load counts as at least this large, which also limits their number.
-const LOAD_BYTES_MIN: usize = 64 << 10;
+const MIN_LOAD_BYTES: usize = 64 << 10;
 /// What an entry costs besides its object.
 const ENTRY_BYTES: usize = 512;
 /// A read needs a manifest, a page and an index at the same time.
-const SMALL_SHELF_BYTES_MIN: usize = 16 << 20;
+const MIN_SMALL_SHELF_BYTES: usize = 16 << 20;
 
 type Key = (TopicIdPartition, Address);
 
@@ -69,7 +69,7 @@ struct Stored {
 impl Cache {
     pub fn new(limit: usize) -> Cache {
         let shelf = |limit| Mutex::new(Shelf { limit, ..Shelf::default() });
-        let small = (limit / 4).max(SMALL_SHELF_BYTES_MIN);
+        let small = (limit / 4).max(MIN_SMALL_SHELF_BYTES);
         Cache { blocks: shelf(limit.saturating_sub(small)), small: shelf(small), loaded: Notify::new() }
     }
 
@@ -120,7 +120,7 @@ impl Cache {
             Some(Entry::Loading) => {}
             Some(Entry::Waiting { asked, is_ahead, .. }) => (*asked, *is_ahead) = (now, *is_ahead && ahead),
             None => {
-                if shelf.waiting.len() < WAITING_MAX {
+                if shelf.waiting.len() < MAX_WAITING {
                     let entry = Entry::Waiting { partition: Arc::downgrade(partition), asked: now, is_ahead: ahead };
                     shelf.entries.insert(key.clone(), entry);
                     shelf.waiting.push_back(key);
@@ -144,7 +144,7 @@ impl Cache {
     pub(super) fn end_load(&self, key: Key, object: Result<Object, FetchError>, now: MonotonicTime) {
         let mut shelf = self.shelf(&key.1).lock();
         let is_kept = matches!(object, Ok(Object::Block(_)));
-        let least = if is_kept { LOAD_BYTES_MIN } else { 0 };
+        let least = if is_kept { MIN_LOAD_BYTES } else { 0 };
         let bytes = (object.as_ref().map_or(0, Object::memory) + ENTRY_BYTES).max(least);
         shelf.loading_bytes -= load_bytes(&key.1);
         shelf.bytes = shelf.bytes - load_bytes(&key.1) + bytes;
@@ -162,7 +162,7 @@ impl Cache {
 }
 
 fn load_bytes(address: &Address) -> usize {
-    address.block_bytes().unwrap_or(0).max(LOAD_BYTES_MIN)
+    address.block_bytes().unwrap_or(0).max(MIN_LOAD_BYTES)
 }
 
 impl Shelf {
@@ -184,7 +184,7 @@ impl Shelf {
             match partition.upgrade() {
                 Some(partition) if now.since(*asked) > ASKED_WITHIN => left.push(partition),
                 Some(partition) if fits => {
-                    self.make_room(bytes, now);
+                    self.make_space(bytes, now);
                     (kept, self.bytes, self.loading_bytes) =
                         (kept + bytes, self.bytes + bytes, self.loading_bytes + bytes);
                     loads.push((partition, key.1.clone()));
@@ -209,7 +209,7 @@ impl Shelf {
         self.stored().filter(|(_, stored)| stored.kept_until > now).map(|(_, stored)| stored.bytes).sum()
     }
 
-    fn make_room(&mut self, bytes: usize, now: MonotonicTime) {
+    fn make_space(&mut self, bytes: usize, now: MonotonicTime) {
         while self.bytes + bytes > self.limit {
             let oldest = self.stored().find(|(_, stored)| stored.kept_until <= now).map(|(key, _)| key.clone());
             let Some(oldest) = oldest else { return };

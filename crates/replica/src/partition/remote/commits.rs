@@ -15,7 +15,7 @@ use crate::partition::{Partition, ReplicaState};
 use crate::{DeleteRecordsError, IsrChangeFailure, RecordsDeleted};
 
 /// The most changes in one request, so that they fit into one metadata entry.
-const BATCH_MAX: usize = 1000;
+const MAX_BATCH: usize = 1000;
 
 /// A partition, and whether the change only advances its start. One of each kind may wait.
 type Key = (TopicIdPartition, bool);
@@ -48,7 +48,7 @@ impl CommitQueue {
         let waiting = std::mem::take(&mut *self.waiting.lock()).into_values();
         let live = waiting.filter_map(|(partition, request)| Some((partition.upgrade()?, request)));
         let open: Vec<_> = live.filter(|(partition, request)| !partition.state.lock().has_settled(request)).collect();
-        open.chunks(BATCH_MAX).map(|batch| CommitBatch(batch.to_vec())).collect()
+        open.chunks(MAX_BATCH).map(|batch| CommitBatch(batch.to_vec())).collect()
     }
 }
 
@@ -58,10 +58,10 @@ impl CommitBatch {
     }
 
     /// Queues again what the controller has not taken. Returns whether it has taken anything.
-    pub fn answered(self, remote: &Remote, answer: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
+    pub fn responded(self, remote: &Remote, response: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
         let mut is_any_taken = false;
         for (index, (partition, request)) in self.0.into_iter().enumerate() {
-            let why = match answer.as_ref().map(|codes| codes.get(index)) {
+            let why = match response.as_ref().map(|codes| codes.get(index)) {
                 Ok(Some(ErrorCode::None)) => {
                     is_any_taken = true;
                     continue;

@@ -9,7 +9,7 @@ use raftsman_log::{ReadError, SegmentSpan, TransactionMarker};
 use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogUse};
 use raftsman_records::{BatchHeader, split_batches};
 use raftsman_tiering::{
-    Aborted, Batches, Bucket, Copier, CopyError, Folder, Leader, ListedBackups, LocalLog, ObjectRepair, Policy,
+    Aborted, Batches, Bucket, Copier, CopyError, Leader, ListedBackups, LocalLog, ObjectPrefix, ObjectRepair, Policy,
     Progress, Retention, Span,
 };
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
@@ -90,9 +90,9 @@ impl Partition {
         remote: Arc<Remote>,
     ) -> Option<(&'a mut Copier, CopyingLeader)> {
         let epoch = self.state.lock_for_visit().copying_epoch()?;
-        let folder = self.folder()?;
+        let prefix = self.prefix()?;
         slot.take_if(|copier| copier.leader_epoch() != epoch);
-        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(folder, epoch, self.core.wall_time())));
+        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(prefix, epoch, self.core.wall_time())));
         Some((copier, CopyingLeader { partition: Arc::clone(self), remote, epoch }))
     }
 
@@ -132,8 +132,8 @@ impl Partition {
         Ok(())
     }
 
-    pub(super) fn folder(&self) -> Option<Folder> {
-        self.core.image().cluster_id.as_ref().map(|cluster_id| Folder::new(cluster_id, self.at))
+    pub(super) fn prefix(&self) -> Option<ObjectPrefix> {
+        self.core.image().cluster_id.as_ref().map(|cluster_id| ObjectPrefix::new(cluster_id, self.at))
     }
 
     /// What a leader has in the bucket, and what is late. Needs no answer from the bucket.
@@ -364,9 +364,9 @@ fn read_piece(
         let fetched = match fetched.and_then(|fetched| fetched.or_else(|cold| partition.fetch_from_disk(read, cold))) {
             Ok(fetched) if !fetched.is_pending => fetched,
             // The records before a damaged batch can be copied.
-            Err(FetchError::Damaged | FetchError::Repairing) if bytes > 0 => break,
+            Err(FetchError::Corrupt | FetchError::Repairing) if bytes > 0 => break,
             Err(
-                error @ (FetchError::Damaged
+                error @ (FetchError::Corrupt
                 | FetchError::Repairing
                 | FetchError::Storage
                 | FetchError::TooManyOpenFiles),

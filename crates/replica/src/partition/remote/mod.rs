@@ -33,7 +33,7 @@ use crate::partition::core::Core;
 use crate::{BoxFuture, RemoteConfig};
 
 /// The most requests at a time, for copying and for reading each.
-const REQUESTS_MAX: usize = 64;
+const MAX_REQUESTS: usize = 64;
 
 /// What the replicas of a broker with a bucket share.
 pub(crate) struct Remote {
@@ -69,7 +69,7 @@ pub(super) struct RemoteState {
 
 impl Remote {
     pub fn new(config: RemoteConfig) -> Remote {
-        let metered = |rate| MeteredBucket::new(Arc::clone(&config.bucket), REQUESTS_MAX, rate);
+        let metered = |rate| MeteredBucket::new(Arc::clone(&config.bucket), MAX_REQUESTS, rate);
         Remote {
             copying: metered(config.copy_bytes_per_second),
             reading: metered(config.fetch_bytes_per_second),

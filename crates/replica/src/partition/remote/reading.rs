@@ -44,7 +44,7 @@ impl Partition {
                     remote.work.notify_one();
                     return Ok(Fetched { is_pending: true, ..fetched });
                 }
-                Ok(None) | Err(RemoteReadError::Undecodable) => return Err(FetchError::Damaged),
+                Ok(None) | Err(RemoteReadError::Undecodable) => return Err(FetchError::Corrupt),
             }
         };
         if let Some(finished) = &batches.finished {
@@ -109,7 +109,7 @@ impl Partition {
                     let object = self.await_object(&address).await?;
                     objects.insert(address, object);
                 }
-                Err(RemoteReadError::Undecodable) => return Err(FetchError::Damaged),
+                Err(RemoteReadError::Undecodable) => return Err(FetchError::Corrupt),
             }
         }
     }
@@ -134,7 +134,7 @@ impl Partition {
             match end {
                 Ok(end) => return Ok(end.or(local)),
                 Err(RemoteReadError::Missing(address)) => manifest = Some(self.await_object(&address).await?),
-                Err(RemoteReadError::Undecodable) => return Err(FetchError::Damaged),
+                Err(RemoteReadError::Undecodable) => return Err(FetchError::Corrupt),
             }
         }
     }
@@ -156,8 +156,8 @@ impl Partition {
 
     /// Loads an object into the cache.
     pub(super) async fn load(self: Arc<Self>, remote: Arc<Remote>, address: Address) {
-        let loaded = match self.folder() {
-            Some(folder) => address.load(&remote.reading, &folder).await,
+        let loaded = match self.prefix() {
+            Some(prefix) => address.load(&remote.reading, &prefix).await,
             None => Err(BucketError::Failed("the cluster's id is not known yet".to_owned())),
         };
         let object = loaded.map_err(|error| {

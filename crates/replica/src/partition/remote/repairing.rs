@@ -25,7 +25,7 @@ impl Partition {
         let Some(offset) = offset.filter(|_| error.is_corruption()) else { return FetchError::Bucket };
         self.report_corrupt_object(offset, &error.to_string());
         match self.core.object_findings.is_unrecoverable((self.at, offset)) {
-            true => FetchError::Damaged,
+            true => FetchError::Corrupt,
             false => FetchError::Bucket,
         }
     }
@@ -40,10 +40,10 @@ impl Partition {
             let state = self.state.lock();
             (state.copying_epoch().and(state.tiered().cloned()), state.log.log_start_offset())
         };
-        let (Some(log), Some(remote), Some(folder)) = (log, &self.core.remote, self.folder()) else {
+        let (Some(log), Some(remote), Some(prefix)) = (log, &self.core.remote, self.prefix()) else {
             return Ok(Examined::Intact(None));
         };
-        let examined = examine(&remote.reading, &folder, &log, local_start, offset).await?;
+        let examined = examine(&remote.reading, &prefix, &log, local_start, offset).await?;
         if let Examined::Corrupt(repair) = &examined {
             self.report_corrupt_object(repair.offsets().start, &repair.cause.to_string());
         }
@@ -66,7 +66,7 @@ impl Partition {
         max_bytes: usize,
     ) -> Result<Option<CopiedRange>, BucketError> {
         let log = self.state.lock().remote.log.clone();
-        let (Some(log), Some(remote), Some(folder)) = (log, &self.core.remote, self.folder()) else { return Ok(None) };
+        let (Some(log), Some(remote), Some(prefix)) = (log, &self.core.remote, self.prefix()) else { return Ok(None) };
         let from = wanted.start.max(log.start);
         if from >= wanted.end.min(log.end) {
             return Ok(None);
@@ -78,9 +78,9 @@ impl Partition {
             match read {
                 Ok(Some(read)) => break read,
                 Ok(None) | Err(RemoteReadError::Undecodable) => return Ok(None),
-                Err(RemoteReadError::Missing(address)) => match address.load(&remote.reading, &folder).await {
+                Err(RemoteReadError::Missing(address)) => match address.load(&remote.reading, &prefix).await {
                     Ok(object) => drop(objects.insert(address, object)),
-                    Err(BucketError::NotFound(_) | BucketError::Damaged { .. }) => return Ok(None),
+                    Err(BucketError::NotFound(_) | BucketError::Corrupt { .. }) => return Ok(None),
                     Err(error) => return Err(error),
                 },
             }

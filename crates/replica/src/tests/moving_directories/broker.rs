@@ -24,7 +24,7 @@ pub(crate) const PATHS: [&str; 2] = ["/a", "/b"];
 pub(crate) const A: DirectoryId = DirectoryId(Uuid([1; 16]));
 pub(crate) const B: DirectoryId = DirectoryId(Uuid([2; 16]));
 /// More steps than any move here takes.
-pub(crate) const STEPS_MAX: usize = 2000;
+pub(crate) const MAX_STEPS: usize = 2000;
 
 #[derive(Default)]
 pub(crate) struct TestClock(pub(crate) AtomicU64);
@@ -186,7 +186,7 @@ impl Broker {
 
     /// Takes steps until the move is over. Produces meanwhile.
     pub(crate) fn finish_move(&mut self) {
-        for step in 0..STEPS_MAX {
+        for step in 0..MAX_STEPS {
             self.replicas.step_move();
             if step % 5 == 0 {
                 self.produce(&format!("during {step}"));

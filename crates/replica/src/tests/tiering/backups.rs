@@ -2,7 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::{MetadataRecord, RemoteLog, RemoteLogUse};
-use raftsman_tiering::{Destination, Folder, StoredLog};
+use raftsman_tiering::{Destination, ObjectPrefix, StoredLog};
 use raftsman_types::LeaderEpoch;
 
 use super::{AT, FailingBucket, TIERED, Tiering, await_condition};
@@ -23,8 +23,9 @@ fn restore(from: Tiering, usage: RemoteLogUse, settings: &[(&str, &str)]) -> Tie
     restored
         .controller
         .change_partition(|partition| (partition.leader, partition.leader_epoch) = (None, LeaderEpoch(10)));
-    let to = Destination { bucket: &*restored.bucket, folder: Folder::new("test", AT), present: &Default::default() };
-    let stored = restored.block_on(1, StoredLog::open(&bucket.memory, to.folder.clone(), &log)).unwrap();
+    let to =
+        Destination { bucket: &*restored.bucket, prefix: ObjectPrefix::new("test", AT), present: &Default::default() };
+    let stored = restored.block_on(1, StoredLog::open(&bucket.memory, to.prefix.clone(), &log)).unwrap();
     restored.block_on(1, stored.verify(Some(&to), async |_| ())).unwrap();
     restored.set(settings);
     restored

@@ -98,14 +98,14 @@ fn copying_goes_on_when_the_records_of_a_lost_manifest_are_deleted() {
     tiering.write(&[2]);
     await_condition("copying fails", || tiering.manager(1).metrics().failed_copies.get() > 1);
     assert_eq!(tiering.list(-2), Ok(0));
-    await_condition("the loss is confirmed", || tiering.fetch(read_at(0)).unwrap_err() == FetchError::Damaged);
+    await_condition("the loss is confirmed", || tiering.fetch(read_at(0)).unwrap_err() == FetchError::Corrupt);
     assert_eq!(tiering.delete_before(1), Ok(1));
     tiering.await_off_disks();
     assert_eq!(tiering.read(1), [2]);
 }
 
 #[test]
-fn a_topic_that_is_no_longer_tiered_starts_at_its_local_start_and_empties_its_folder() {
+fn a_topic_that_is_no_longer_tiered_starts_at_its_local_start_and_empties_its_directory() {
     let tiering = Tiering::start(1, &TIERED);
     tiering.write_to_bucket(&[1]);
     tiering.set(&[("local.retention.ms", "-1")]);

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use raftsman_metadata::{ConfigResource, MetadataRecord, RemoteLog};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch, split_batches};
 use raftsman_tiering::sim::MemoryBucket;
-use raftsman_tiering::{Bucket, BucketError, BucketFuture, Folder, StoredLog};
+use raftsman_tiering::{Bucket, BucketError, BucketFuture, ObjectPrefix, StoredLog};
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use tokio::time::Instant;
 
@@ -27,7 +27,7 @@ use crate::{
     TransactionMarker, TransactionalBatch,
 };
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 /// Every record leaves the disks as soon as it is copied, and stays in the bucket.
 const TIERED: [(&str, &str); 3] =
     [("remote.storage.enable", "true"), ("retention.ms", "-1"), ("local.retention.ms", "0")];
@@ -62,8 +62,8 @@ impl Bucket for FailingBucket {
         self.check("", self.memory.delete(keys))
     }
 
-    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
-        self.check("", self.memory.list(folder))
+    fn list<'a>(&'a self, prefix: &'a str) -> BucketFuture<'a, Vec<String>> {
+        self.check("", self.memory.list(prefix))
     }
 }
 
@@ -140,7 +140,7 @@ impl Tiering {
 
     fn append(&self, batch: BatchBuilder, origin: AppendOrigin) {
         let appended = self.manager(self.leader).append(AT, batch.build(0, LeaderEpoch::NONE), Acks::All, origin);
-        self.committed(self.leader, appended.unwrap(), PATIENCE).unwrap();
+        self.committed(self.leader, appended.unwrap(), WAIT_TIMEOUT).unwrap();
     }
 
     /// Writes one batch. Each record's value is its timestamp.
@@ -172,7 +172,7 @@ impl Tiering {
         let status = self.manager(self.leader).transaction_status(AT, id, epoch).unwrap();
         self.append(
             batch,
-            AppendOrigin::Transaction(TransactionalBatch { status, bumps_epoch: false, follows_refusal: false }),
+            AppendOrigin::Transaction(TransactionalBatch { status, bumps_epoch: false, follows_rejection: false }),
         );
     }
 
@@ -180,14 +180,15 @@ impl Tiering {
         let (producer_id, producer_epoch) = (ProducerId(producer), ProducerEpoch(0));
         let marker =
             TransactionMarker { producer_id, producer_epoch, committed, coordinator_epoch: 0, bumps_epoch: false };
-        let ended = async { self.manager(self.leader).end_transaction(AT, marker, Instant::now() + PATIENCE).await };
+        let ended =
+            async { self.manager(self.leader).end_transaction(AT, marker, Instant::now() + WAIT_TIMEOUT).await };
         self.block_on(self.leader, ended).unwrap();
     }
 
     fn delete_before(&self, offset: Offset) -> Result<Offset, DeleteRecordsError> {
         let manager = self.manager(self.leader);
         let deleted = manager.delete_records(AT, offset)?;
-        self.block_on(self.leader, async { manager.deleted(AT, deleted, Instant::now() + PATIENCE).await })
+        self.block_on(self.leader, async { manager.deleted(AT, deleted, Instant::now() + WAIT_TIMEOUT).await })
     }
 
     /// Fetches until the records have been loaded.
@@ -224,9 +225,9 @@ impl Tiering {
     /// Waits until the bucket has exactly the objects of the current manifest.
     fn await_no_garbage(&self) {
         await_condition("unused objects are deleted", || {
-            let (log, folder) = (self.remote(), Folder::new("test", AT));
-            let stored = self.block_on(self.leader, StoredLog::open(&self.bucket.memory, folder.clone(), &log));
-            let named = stored.map(|stored| stored.objects().iter().map(|(name, _)| folder.key(name)).collect());
+            let (log, prefix) = (self.remote(), ObjectPrefix::new("test", AT));
+            let stored = self.block_on(self.leader, StoredLog::open(&self.bucket.memory, prefix.clone(), &log));
+            let named = stored.map(|stored| stored.objects().iter().map(|(name, _)| prefix.key(name)).collect());
             named == Ok(self.bucket.memory.objects().into_keys().collect::<BTreeSet<_>>())
         });
     }

@@ -116,16 +116,16 @@ fn a_failed_load_ahead_is_repeated_and_not_reported() {
 }
 
 #[test]
-fn a_damaged_object_is_never_served() {
+fn a_corrupt_object_is_never_served() {
     let tiering = Tiering::start(1, &TIERED);
     tiering.write_to_bucket(&[1]);
     let (key, object) = tiering.bucket.memory.objects().into_iter().find(|(key, _)| key.ends_with(".log")).unwrap();
     // The base offset, which the batch's checksum leaves out, and a record.
     for position in [7, object.len() - 1] {
-        let mut damaged = object.to_vec();
-        damaged[position] ^= 1;
-        tiering.block_on(1, tiering.bucket.put(&key, vec![damaged.into()])).unwrap();
-        await_condition("no copy is found", || tiering.fetch(read_at(0)).unwrap_err() == FetchError::Damaged);
+        let mut corrupt = object.to_vec();
+        corrupt[position] ^= 1;
+        tiering.block_on(1, tiering.bucket.put(&key, vec![corrupt.into()])).unwrap();
+        await_condition("no copy is found", || tiering.fetch(read_at(0)).unwrap_err() == FetchError::Corrupt);
     }
     tiering.block_on(1, tiering.bucket.put(&key, vec![object])).unwrap();
     assert_eq!(tiering.read(0), [1]);

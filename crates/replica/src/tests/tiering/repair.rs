@@ -55,7 +55,7 @@ fn the_next_leader_reports_a_corrupt_object_and_skips_only_its_corrupt_batch() {
     tiering.await_unrecoverable(1..2);
     tiering.elect(2, &[1, 2]);
     tiering.await_unrecoverable(1..2);
-    assert_eq!(tiering.fetch(read_at(0)), Err(FetchError::Damaged));
+    assert_eq!(tiering.fetch(read_at(0)), Err(FetchError::Corrupt));
     assert_eq!(tiering.skip(0..1), SkipOutcome::default());
     tiering.assert_skips(1..2);
     tiering.elect(1, &[1, 2]);

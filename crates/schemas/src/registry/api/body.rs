@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::response::Refusal;
+use super::response::Rejection;
 use crate::Format;
 use crate::memory::json_memory;
 use crate::registry::contract::Contract;
@@ -45,13 +45,13 @@ pub(super) struct Submission {
     pub propagates_tags: bool,
 }
 
-fn fields(body: &[u8]) -> Result<Object, Refusal> {
+fn fields(body: &[u8]) -> Result<Object, Rejection> {
     if body.len() > super::MAX_BODY_BYTES {
-        return Err(Refusal::BodyTooLarge);
+        return Err(Rejection::BodyTooLarge);
     }
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     if json_memory(body) > MAX_BODY_MEMORY {
-        return Err(Refusal::BadBody(format!(
+        return Err(Rejection::BadBody(format!(
             "The fields around the schema would take more than {} MiB of memory. Send the schema as a string, and \
              less metadata",
             MAX_BODY_MEMORY >> 20
@@ -59,25 +59,27 @@ fn fields(body: &[u8]) -> Result<Object, Refusal> {
     }
     match serde_json::from_slice(body) {
         Ok(Value::Object(fields)) => Ok(fields.into_iter().filter(|(_, value)| !value.is_null()).collect()),
-        Err(error) if !body.is_empty() => Err(Refusal::BadRequest(format!("The request's body is not JSON: {error}"))),
-        _ => Err(Refusal::BadBody("The request's body must be a JSON object".into())),
+        Err(error) if !body.is_empty() => {
+            Err(Rejection::BadRequest(format!("The request's body is not JSON: {error}")))
+        }
+        _ => Err(Rejection::BadBody("The request's body must be a JSON object".into())),
     }
 }
 
 /// Accepts these options only with a value that asks for nothing.
-fn reject_unsupported(fields: &Object, names: &[&str]) -> Result<(), Refusal> {
+fn reject_unsupported(fields: &Object, names: &[&str]) -> Result<(), Rejection> {
     let is_off = |value: &Value| *value == false || *value == "" || value.as_array().is_some_and(Vec::is_empty);
     match names.iter().find(|name| fields.get(**name).is_some_and(|value| !is_off(value))) {
-        Some(name) => Err(Refusal::BadBody(format!("This registry does not support the field {name}. Remove it"))),
+        Some(name) => Err(Rejection::BadBody(format!("This registry does not support the field {name}. Remove it"))),
         None => Ok(()),
     }
 }
 
-fn wrong_type(name: &str, expected: &str) -> Refusal {
-    Refusal::BadBody(format!("The field {name} must be {expected}"))
+fn wrong_type(name: &str, expected: &str) -> Rejection {
+    Rejection::BadBody(format!("The field {name} must be {expected}"))
 }
 
-fn take_text(fields: &mut Object, name: &str) -> Result<Option<String>, Refusal> {
+fn take_text(fields: &mut Object, name: &str) -> Result<Option<String>, Rejection> {
     match fields.remove(name) {
         None => Ok(None),
         Some(Value::String(text)) => Ok(Some(text)),
@@ -86,7 +88,7 @@ fn take_text(fields: &mut Object, name: &str) -> Result<Option<String>, Refusal>
 }
 
 /// Applies to names that are to be stored. Those that another registry stored can be any.
-pub(super) fn check_name(subject: &Subject) -> Result<(), Refusal> {
+pub(super) fn check_name(subject: &Subject) -> Result<(), Rejection> {
     let text = subject.as_str();
     let reason = if text.len() > MAX_NAME_BYTES {
         format!("its name has more than {MAX_NAME_BYTES} bytes")
@@ -97,10 +99,10 @@ pub(super) fn check_name(subject: &Subject) -> Result<(), Refusal> {
     } else {
         return Ok(());
     };
-    Err(Refusal::InvalidSubject(reason))
+    Err(Rejection::InvalidSubject(reason))
 }
 
-pub(super) fn submission(body: &[u8], normalize: bool, force: bool) -> Result<Box<Submission>, Refusal> {
+pub(super) fn submission(body: &[u8], normalize: bool, force: bool) -> Result<Box<Submission>, Rejection> {
     let mut fields = fields(body)?;
     reject_unsupported(&fields, &["schemaTagsToAdd", "schemaTagsToRemove"])?;
     let propagates_tags = fields.get("propagateSchemaTags").is_some_and(|it| *it != false);
@@ -111,13 +113,13 @@ pub(super) fn submission(body: &[u8], normalize: bool, force: bool) -> Result<Bo
     let references = Reference::list_from_json(fields.get("references"))
         .ok_or_else(|| wrong_type("references", "a list of objects, each with a name, a subject and a version"))?;
     if references.len() > MAX_REFERENCES {
-        return Err(Refusal::InvalidSchema(format!("it has more than {MAX_REFERENCES} references")));
+        return Err(Rejection::InvalidSchema(format!("it has more than {MAX_REFERENCES} references")));
     }
     let contract = Contract::new(fields.remove("metadata"), fields.remove("ruleSet"));
-    contract.check().map_err(Refusal::InvalidSchema)?;
+    contract.check().map_err(Rejection::InvalidSchema)?;
     let text = take_text(&mut fields, "schema")?.filter(|text| !text.trim().is_empty()).unwrap_or_default();
     if text.is_empty() && contract.is_absent() {
-        return Err(Refusal::EmptySchema);
+        return Err(Rejection::EmptySchema);
     }
     // Clients write 0 or -1 for "none".
     let positive = |name: &str| {
@@ -129,12 +131,12 @@ pub(super) fn submission(body: &[u8], normalize: bool, force: bool) -> Result<Bo
 }
 
 /// The fields of a config that a request changes. An empty string removes one, and becomes null.
-pub(super) fn config(body: &[u8]) -> Result<Object, Refusal> {
+pub(super) fn config(body: &[u8]) -> Result<Object, Rejection> {
     let mut fields = fields(body)?;
     reject_unsupported(&fields, &["aliasForDeks"])?;
     let mut changes = Object::new();
     if let Some(level) = fields.get("compatibility").or(fields.get("compatibilityLevel")) {
-        let level = level.as_str().and_then(Level::from_name).ok_or(Refusal::InvalidLevel)?;
+        let level = level.as_str().and_then(Level::from_name).ok_or(Rejection::InvalidLevel)?;
         changes.insert("compatibilityLevel".into(), level.name().into());
     }
     for name in ["normalize", "validateNewSchemas", "validateFields", "validateRules"] {
@@ -158,12 +160,12 @@ pub(super) fn config(body: &[u8]) -> Result<Object, Refusal> {
     }
     for (metadata, rule_set) in [("defaultMetadata", "defaultRuleSet"), ("overrideMetadata", "overrideRuleSet")] {
         let contract = Contract::new(fields.remove(metadata), fields.remove(rule_set));
-        contract.check().map_err(Refusal::BadBody)?;
+        contract.check().map_err(Rejection::BadBody)?;
         changes.extend(crate::registry::object([(metadata, contract.metadata), (rule_set, contract.rule_set)]));
     }
-    if changes.is_empty() { Err(Refusal::InvalidLevel) } else { Ok(changes) }
+    if changes.is_empty() { Err(Rejection::InvalidLevel) } else { Ok(changes) }
 }
 
-pub(super) fn mode(body: &[u8]) -> Result<Mode, Refusal> {
-    fields(body)?.get("mode").and_then(Value::as_str).and_then(Mode::from_name).ok_or(Refusal::InvalidMode)
+pub(super) fn mode(body: &[u8]) -> Result<Mode, Rejection> {
+    fields(body)?.get("mode").and_then(Value::as_str).and_then(Mode::from_name).ok_or(Rejection::InvalidMode)
 }

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::body::check_name;
 use super::request::{Change, Filter};
-use super::response::{Refusal, Reply, describe};
+use super::response::{Rejection, Reply, describe};
 use super::{Call, ok};
 use crate::registry::record::Key;
 use crate::registry::settings::Mode;
@@ -26,7 +26,7 @@ impl<'a> Call<'a> {
             Change::DeleteVersion { number, permanent } => self.delete_version(number, permanent, records),
             Change::DeleteContext => {
                 if registry.subjects_in(subject).next().is_some() {
-                    return Err(Refusal::ContextNotEmpty(subject.context_name().into()));
+                    return Err(Rejection::ContextNotEmpty(subject.context_name().into()));
                 }
                 records.extend(registry.tombstones(&Key::Context(subject.clone())));
                 ok(subject.context_name())
@@ -52,27 +52,27 @@ impl<'a> Call<'a> {
         }
     }
 
-    pub(super) fn not_permitted(&self, reason: &str) -> Refusal {
-        Refusal::NotPermitted(format!("Not permitted: {} {reason}", describe(&self.subject)))
+    pub(super) fn not_permitted(&self, reason: &str) -> Rejection {
+        Rejection::NotPermitted(format!("Not permitted: {} {reason}", describe(&self.subject)))
     }
 
-    pub(super) fn require_writable(&self) -> Result<(), Refusal> {
+    pub(super) fn require_writable(&self) -> Result<(), Rejection> {
         match self.registry.mode(&self.subject) {
             Mode::ReadWrite | Mode::Import => Ok(()),
             Mode::ReadOnly | Mode::ReadOnlyOverride => Err(self.not_permitted("is in read-only mode")),
         }
     }
 
-    fn require_setting(&self, is_set: bool) -> Result<(), Refusal> {
-        if is_set || self.is_about_registry() { Ok(()) } else { Err(Refusal::NoSubject(self.subject.clone())) }
+    fn require_setting(&self, is_set: bool) -> Result<(), Rejection> {
+        if is_set || self.is_about_registry() { Ok(()) } else { Err(Rejection::NoSubject(self.subject.clone())) }
     }
 
     fn delete_subject(&self, permanent: bool, records: &mut Vec<Record>) -> Reply {
         let Self { registry, subject, .. } = self;
         let highest = self.version(-1, Filter::All)?.number;
         match (permanent, registry.latest(subject)) {
-            (true, Some(_)) => return Err(Refusal::SubjectNotSoftDeleted(subject.clone())),
-            (false, None) => return Err(Refusal::SubjectSoftDeleted(subject.clone())),
+            (true, Some(_)) => return Err(Rejection::SubjectNotSoftDeleted(subject.clone())),
+            (false, None) => return Err(Rejection::SubjectSoftDeleted(subject.clone())),
             _ => {}
         }
         let versions: Vec<_> = registry.versions(subject).filter(|version| version.deleted == permanent).collect();
@@ -103,8 +103,8 @@ impl<'a> Call<'a> {
     fn delete_version(&self, number: i32, permanent: bool, records: &mut Vec<Record>) -> Reply {
         let version = self.version(number, if number == -1 && !permanent { Filter::Live } else { Filter::All })?;
         match (permanent, version.deleted) {
-            (true, false) => return Err(Refusal::VersionNotSoftDeleted(self.subject.clone(), version.number)),
-            (false, true) => return Err(Refusal::VersionSoftDeleted(self.subject.clone(), version.number)),
+            (true, false) => return Err(Rejection::VersionNotSoftDeleted(self.subject.clone(), version.number)),
+            (false, true) => return Err(Rejection::VersionSoftDeleted(self.subject.clone(), version.number)),
             _ => {}
         }
         self.require_unreferenced(version, |_| true)?;
@@ -118,7 +118,7 @@ impl<'a> Call<'a> {
     }
 
     /// A soft-deleted schema is still served, so it keeps its imports from permanent deletion.
-    fn require_unreferenced(&self, version: &Version, remains: impl Fn(&Version) -> bool) -> Result<(), Refusal> {
+    fn require_unreferenced(&self, version: &Version, remains: impl Fn(&Version) -> bool) -> Result<(), Rejection> {
         let referrers =
             || self.registry.referring_to(version).filter(|it| remains(it) && (version.deleted || !it.deleted));
         if referrers().next().is_none() {
@@ -131,7 +131,7 @@ impl<'a> Call<'a> {
             (false, true) => format!(" First delete the schemas with the ids {ids:?} permanently."),
             (false, false) => String::new(),
         };
-        Err(Refusal::Referenced(self.subject.clone(), version.number, remedy))
+        Err(Rejection::Referenced(self.subject.clone(), version.number, remedy))
     }
 
     fn set_config(&self, changes: &Object, records: &mut Vec<Record>) -> Reply {
@@ -140,10 +140,10 @@ impl<'a> Call<'a> {
         if let Some(alias) = changes.get("alias").and_then(|alias| alias.as_str()).map(|alias| subject.resolve(alias)) {
             check_name(&alias)?;
             if subject.is_context() || alias.is_context() {
-                return Err(Refusal::InvalidSubject("an alias leads from one subject to another".into()));
+                return Err(Rejection::InvalidSubject("an alias leads from one subject to another".into()));
             }
             if !self.may_see(&alias) {
-                return Err(Refusal::Denied(super::Right::Read, alias));
+                return Err(Rejection::Denied(super::Right::Read, alias));
             }
         }
         let mut config = registry.configs.get(subject).map(|config| Object::clone(config)).unwrap_or_default();

@@ -1,7 +1,7 @@
 //! Confluent's REST API, from a request's method, path, query and body to a status and a body.
 //!
 //! A driver calls [`Request::parse`]. It gives a request that [writes](Request::writes) to
-//! [`decide`] on the leader, one at a time, and any other to [`answer`] on any broker.
+//! [`decide`] on the leader, one at a time, and any other to [`response`] on any broker.
 
 mod body;
 mod change;
@@ -16,7 +16,7 @@ pub use request::{Request, Right};
 pub use response::Response;
 
 use self::request::Operation;
-use self::response::{Refusal, Reply};
+use self::response::{Rejection, Reply};
 use super::{Record, Registry, Subject};
 
 /// The media type of a response, unless the caller asks for another.
@@ -52,7 +52,7 @@ impl Decision {
         if after.memory <= registry.memory {
             return self;
         }
-        let full = Refusal::NotPermitted(format!(
+        let full = Rejection::NotPermitted(format!(
             "The registry is full: its schemas and settings have reached this broker's limit of {} MiB. Delete unused \
              subjects permanently, or give the brokers more memory",
             limit >> 20
@@ -62,7 +62,7 @@ impl Decision {
 }
 
 /// Answers a request that only reads.
-pub fn answer(registry: &Registry, request: &Request, allowed: Allowed<'_>) -> Response {
+pub fn respond(registry: &Registry, request: &Request, allowed: Allowed<'_>) -> Response {
     if request.writes() {
         return Response::error(500, 50001, "A request that writes must be decided by the leader");
     }
@@ -78,7 +78,7 @@ pub fn decide(registry: &Registry, request: &Request, allowed: Allowed<'_>) -> D
     });
     match reply {
         Ok(response) => Decision { records, response },
-        Err(refusal) => Decision { records: Vec::new(), response: refusal.into() },
+        Err(rejection) => Decision { records: Vec::new(), response: rejection.into() },
     }
 }
 
@@ -93,14 +93,14 @@ struct Call<'a> {
 
 impl<'a> Call<'a> {
     /// An alias gives no rights: the caller needs them on both names.
-    fn authorize(registry: &'a Registry, request: &Request, allowed: Allowed<'a>) -> Result<Self, Refusal> {
+    fn authorize(registry: &'a Registry, request: &Request, allowed: Allowed<'a>) -> Result<Self, Rejection> {
         let mut subject = request.subject.clone();
         if let Some((right, name)) = request.right() {
             if matches!(right, Right::Read | Right::Write | Right::Delete) {
                 subject = registry.follow_alias(&subject);
             }
             if !allowed(right, name) || (subject != request.subject && !allowed(right, Some(subject.as_str()))) {
-                return Err(Refusal::Denied(right, request.subject.clone()));
+                return Err(Rejection::Denied(right, request.subject.clone()));
             }
         }
         Ok(Self { registry, allowed, subject, extended: request.extended })

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::body::INHERITED_SETTINGS;
 use super::request::{Filter, Page, Read, TextFormat, View};
-use super::response::{Refusal, Reply};
+use super::response::{Rejection, Reply};
 use super::{Call, Response, ok};
 use crate::registry::wire::SchemaId;
 use crate::registry::{Guid, Object, Subject, Version, object};
@@ -60,7 +60,7 @@ impl<'a> Call<'a> {
                 self.require_subject(filter)?;
                 let has = |it: &Version| properties.iter().all(|(k, v)| it.content.contract.property(k) == Some(v));
                 let found = registry.versions(subject).rfind(|it| filter.passes(it.deleted) && has(it));
-                self.show_version(found.ok_or(Refusal::NoSchema)?, view)
+                self.show_version(found.ok_or(Rejection::NoSchema)?, view)
             }
             Read::Lookup { ref submission, filter, view } => self.show_version(self.look_up(submission, filter)?, view),
             Read::Compatibility { ref submission, number, verbose } => {
@@ -72,13 +72,13 @@ impl<'a> Call<'a> {
             }
             Read::Config { inherited } => {
                 if !inherited && !self.is_about_registry() && !registry.configs.contains_key(subject) {
-                    return Err(Refusal::NoConfig(subject.clone()));
+                    return Err(Rejection::NoConfig(subject.clone()));
                 }
                 ok(self.config(inherited || self.is_about_registry()))
             }
             Read::Mode { inherited } => {
                 let mode = (inherited || self.is_about_registry()).then(|| registry.mode(subject));
-                let mode = mode.or(registry.own_mode(subject)).ok_or_else(|| Refusal::NoMode(subject.clone()))?;
+                let mode = mode.or(registry.own_mode(subject)).ok_or_else(|| Rejection::NoMode(subject.clone()))?;
                 ok(json!({"mode": mode.name()}))
             }
         }
@@ -117,9 +117,9 @@ impl<'a> Call<'a> {
         list(shown, Page { offset: 0, ..page })
     }
 
-    fn find(&self, id: SchemaId) -> Result<&'a Version, Refusal> {
+    fn find(&self, id: SchemaId) -> Result<&'a Version, Rejection> {
         let found = self.registry.find(id, &self.subject, |subject| self.may_see(subject));
-        found.ok_or_else(|| Refusal::NoSchemaWithId(id.to_string()))
+        found.ok_or_else(|| Rejection::NoSchemaWithId(id.to_string()))
     }
 
     /// The visible versions that have the same id.
@@ -146,19 +146,19 @@ impl<'a> Call<'a> {
         versions.filter(|it| self.may_see(&it.subject)).map(|it| it.id).collect()
     }
 
-    pub(super) fn require_subject(&self, filter: Filter) -> Result<(), Refusal> {
+    pub(super) fn require_subject(&self, filter: Filter) -> Result<(), Rejection> {
         let exists = self.registry.versions(&self.subject).rev().any(|it| filter != Filter::Live || !it.deleted);
-        if exists { Ok(()) } else { Err(Refusal::NoSubject(self.subject.clone())) }
+        if exists { Ok(()) } else { Err(Rejection::NoSubject(self.subject.clone())) }
     }
 
-    pub(super) fn version(&self, number: i32, filter: Filter) -> Result<&'a Version, Refusal> {
+    pub(super) fn version(&self, number: i32, filter: Filter) -> Result<&'a Version, Rejection> {
         self.require_subject(filter)?;
         let passes = |version: &&Version| filter.passes(version.deleted);
         let found = match number {
             -1 => self.registry.versions(&self.subject).rfind(passes),
             _ => self.registry.version(&self.subject, number).filter(passes),
         };
-        found.ok_or(Refusal::NoVersion(number))
+        found.ok_or(Rejection::NoVersion(number))
     }
 
     /// The schema's fields beside those in `fields`. References to hidden subjects are left out.
@@ -178,7 +178,7 @@ impl<'a> Call<'a> {
 
     fn show(&self, version: &Version, view: View, fields: Object) -> Reply {
         if !version.content.references.iter().all(|it| self.may_see(&version.subject.resolve(&it.subject))) {
-            return Err(Refusal::HiddenReference);
+            return Err(Rejection::HiddenReference);
         }
         let formatted = self.formatted(version, view)?;
         if view.text_only {
@@ -195,7 +195,7 @@ impl<'a> Call<'a> {
     }
 
     /// `None` stands for the stored text.
-    fn formatted(&self, version: &Version, view: View) -> Result<Option<String>, Refusal> {
+    fn formatted(&self, version: &Version, view: View) -> Result<Option<String>, Rejection> {
         let schema = match (view.format, version.content.format()) {
             (Some(TextFormat::Resolved), Some(Format::Avro)) => {
                 self.registry.parse_visible(version, |it| self.may_see(it))?
@@ -242,7 +242,7 @@ fn list(items: impl IntoIterator<Item = impl Into<Value>>, page: Page) -> Reply 
     let mut body = String::from("[");
     for (index, item) in items.into_iter().skip(page.offset).take(page.limit).enumerate() {
         if body.len() > MAX_LIST_BYTES {
-            return Err(Refusal::BadRequest(format!(
+            return Err(Rejection::BadRequest(format!(
                 "The list has more than {MAX_LIST_BYTES} bytes. Ask for it in pages, with offset and limit={index}"
             )));
         }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::body::{Submission, check_name};
 use super::request::{Filter, Right, View};
-use super::response::{Refusal, Reply};
+use super::response::{Rejection, Reply};
 use super::{Call, ok};
 use crate::avro::Checks;
 use crate::registry::content::{Fingerprint, md5_of};
@@ -53,7 +53,7 @@ impl<'a> Call<'a> {
         };
         let candidate = match self.candidate(submission, importing) {
             Ok(candidate) => candidate,
-            Err(refusal) => return self.registered(self.verbatim(submission, &as_asked).ok_or(refusal)?, view),
+            Err(rejection) => return self.registered(self.verbatim(submission, &as_asked).ok_or(rejection)?, view),
         };
         if let Some(existing) = self.existing(&candidate, &as_asked) {
             return self.registered(existing, view);
@@ -63,7 +63,7 @@ impl<'a> Call<'a> {
         let version = match submission.id {
             // The ids are shared by all subjects of a context, and a high one uses them up.
             Some(_) if importing && !(self.allowed)(Right::ChangeSettings, None) => {
-                return Err(Refusal::Denied(Right::ChangeSettings, subject.context()));
+                return Err(Rejection::Denied(Right::ChangeSettings, subject.context()));
             }
             Some(id) if importing => self.imported(id, submission.number, candidate.sent)?,
             Some(_) => return Err(self.not_permitted("is not in IMPORT mode, so the registry chooses the id")),
@@ -82,23 +82,23 @@ impl<'a> Call<'a> {
         if self.extended { self.show_version(version, view) } else { ok(json!({"id": version.id})) }
     }
 
-    fn next_version(&self, submission: &Submission, candidate: Candidate) -> Result<Version, Refusal> {
+    fn next_version(&self, submission: &Submission, candidate: Candidate) -> Result<Version, Rejection> {
         let Self { registry, subject, .. } = self;
         if registry.mode(subject) == Mode::Import {
             return Err(self.not_permitted("is in IMPORT mode, so a schema must come with its id"));
         }
         let number = self.next_number()?;
         if let Some(asked) = submission.number.filter(|&asked| asked != number) {
-            return Err(Refusal::InvalidSchema(format!("it is to be version {asked}, but the next one is {number}")));
+            return Err(Rejection::InvalidSchema(format!("it is to be version {asked}, but the next one is {number}")));
         }
         for reference in &candidate.complete.references {
             if self.target(reference)?.deleted {
-                return Err(Refusal::InvalidSchema(format!("the reference \"{}\" is soft-deleted", reference.name)));
+                return Err(Rejection::InvalidSchema(format!("the reference \"{}\" is soft-deleted", reference.name)));
             }
         }
-        candidate.complete.contract.check().map_err(Refusal::InvalidSchema)?;
+        candidate.complete.contract.check().map_err(Rejection::InvalidSchema)?;
         if submission.propagates_tags && registry.latest(subject).is_some_and(|it| may_have_tags(&it.content)) {
-            return Err(Refusal::BadBody(
+            return Err(Rejection::BadBody(
                 "This registry cannot copy tags. Put them into the schema, and remove propagateSchemaTags".into(),
             ));
         }
@@ -106,11 +106,11 @@ impl<'a> Call<'a> {
         let is_forced = submission.force && (self.allowed)(Right::ChangeSettings, Some(subject.as_str()));
         let messages = self.violations(&candidate, self.comparable(&candidate).filter(|_| !is_forced))?;
         if submission.force && !is_forced && !messages.is_empty() {
-            return Err(Refusal::Denied(Right::ChangeSettings, subject.clone()));
+            return Err(Rejection::Denied(Right::ChangeSettings, subject.clone()));
         }
         if !messages.is_empty() {
             let level = registry.level(subject).name();
-            return Err(Refusal::Incompatible(subject.clone(), format!("{level} forbids {}", messages.join("; "))));
+            return Err(Rejection::Incompatible(subject.clone(), format!("{level} forbids {}", messages.join("; "))));
         }
         let content = candidate.complete;
         let twin = registry.with_hash(content.digest, Some(&subject.context())).find(|it| it.content == content);
@@ -123,11 +123,11 @@ impl<'a> Call<'a> {
     }
 
     /// An import never changes what an id or a version stands for.
-    fn imported(&self, id: i32, number: Option<i32>, mut content: Arc<Content>) -> Result<Version, Refusal> {
+    fn imported(&self, id: i32, number: Option<i32>, mut content: Arc<Content>) -> Result<Version, Rejection> {
         let Self { registry, subject, .. } = self;
         if let Some(holder) = registry.with_id(id, Some(&subject.context())).next() {
             if holder.content != content {
-                return Err(Refusal::NotPermitted(format!("The id {id} belongs to another schema")));
+                return Err(Rejection::NotPermitted(format!("The id {id} belongs to another schema")));
             }
             content = holder.content.clone();
         }
@@ -138,21 +138,21 @@ impl<'a> Call<'a> {
         Ok(Version { subject: subject.clone(), number, id, deleted: false, content, unknown: Object::new() })
     }
 
-    fn next_number(&self) -> Result<i32, Refusal> {
+    fn next_number(&self) -> Result<i32, Rejection> {
         let highest = self.registry.versions(&self.subject).next_back().map_or(0, |version| version.number);
         highest.checked_add(1).ok_or_else(|| self.not_permitted("has used up its version numbers"))
     }
 
-    pub(super) fn look_up(&self, submission: &Submission, filter: Filter) -> Result<&'a Version, Refusal> {
+    pub(super) fn look_up(&self, submission: &Submission, filter: Filter) -> Result<&'a Version, Rejection> {
         self.require_subject(filter)?;
         let passes = |version: &Version| filter.passes(version.deleted);
         let candidate = match self.candidate(submission, false) {
             Ok(candidate) => candidate,
-            Err(refusal) => return self.verbatim(submission, &passes).ok_or(refusal),
+            Err(rejection) => return self.verbatim(submission, &passes).ok_or(rejection),
         };
         (self.existing(&candidate, &|version| passes(version) && !version.deleted))
             .or_else(|| self.existing(&candidate, &|version| passes(version) && version.deleted))
-            .ok_or(Refusal::NoSchema)
+            .ok_or(Rejection::NoSchema)
     }
 
     /// Without a `number` the level says which versions count, as for a registration.
@@ -160,10 +160,10 @@ impl<'a> Call<'a> {
         &self,
         submission: &Submission,
         number: Option<i32>,
-    ) -> Result<Vec<String>, Refusal> {
+    ) -> Result<Vec<String>, Rejection> {
         let version = number.and_then(|number| self.registry.version(&self.subject, number)).filter(|it| !it.deleted);
         if let (Some(number @ 1..), None) = (number, version) {
-            return Err(Refusal::NoVersion(number));
+            return Err(Rejection::NoVersion(number));
         }
         let candidate = self.candidate(submission, false)?;
         match number {
@@ -172,20 +172,20 @@ impl<'a> Call<'a> {
         }
     }
 
-    fn candidate(&self, submission: &Submission, importing: bool) -> Result<Candidate, Refusal> {
+    fn candidate(&self, submission: &Submission, importing: bool) -> Result<Candidate, Rejection> {
         let Self { registry, subject, .. } = self;
         let latest = registry.latest(subject).map(|version| &*version.content);
         let (format, text, references) = if submission.text.is_empty() {
-            let latest = latest.filter(|_| self.may_see(subject)).ok_or(Refusal::EmptySchema)?;
-            (latest.format().ok_or(Refusal::EmptySchema)?, &latest.text, &latest.references)
+            let latest = latest.filter(|_| self.may_see(subject)).ok_or(Rejection::EmptySchema)?;
+            (latest.format().ok_or(Rejection::EmptySchema)?, &latest.text, &latest.references)
         } else {
             (submission.format, &submission.text, &submission.references)
         };
-        let hidden = || Refusal::InvalidSchema("it depends on a schema that you may not read".into());
+        let hidden = || Rejection::InvalidSchema("it depends on a schema that you may not read".into());
         let pin = |reference: &Reference| match self.target(reference) {
             Ok(target) => Ok(Reference { version: target.number, ..reference.clone() }),
             Err(_) if submission.text.is_empty() => Err(hidden()),
-            Err(refusal) => Err(refusal),
+            Err(rejection) => Err(rejection),
         };
         let mut references = references.iter().map(pin).collect::<Result<Vec<_>, _>>()?;
         let normalize =
@@ -206,7 +206,9 @@ impl<'a> Call<'a> {
             (false, false) => schema.canonical_text(),
         };
         if text.len() + imports.iter().map(|(_, import)| import.content.text.len()).sum::<usize>() > MAX_SCHEMA_BYTES {
-            return Err(Refusal::InvalidSchema(format!("as it would be stored, it has over {MAX_SCHEMA_BYTES} bytes")));
+            return Err(Rejection::InvalidSchema(format!(
+                "as it would be stored, it has over {MAX_SCHEMA_BYTES} bytes"
+            )));
         }
         let content =
             |contract| Arc::new(Content::new(format.name().into(), text.clone(), references.clone(), contract));
@@ -229,7 +231,7 @@ impl<'a> Call<'a> {
             None => Checks::Names,
         };
         if text.len() > SMALL_TEXT_BYTES {
-            self.registry.cache.make_room(text.len());
+            self.registry.cache.make_space(text.len());
         }
         match parse(checks, format, text, imports) {
             Err(flaw) if format == Format::Avro => Ok((parse(Checks::None, format, text, imports)?, Some(flaw))),
@@ -238,11 +240,11 @@ impl<'a> Call<'a> {
     }
 
     /// A hidden subject gets the same refusal as a missing one.
-    fn target(&self, reference: &Reference) -> Result<&'a Version, Refusal> {
+    fn target(&self, reference: &Reference) -> Result<&'a Version, Rejection> {
         let Reference { name, subject, version } = reference;
         let target = self.registry.version(&self.subject.resolve(subject), *version);
         target.filter(|target| self.may_see(&target.subject)).ok_or_else(|| {
-            Refusal::InvalidSchema(format!(
+            Rejection::InvalidSchema(format!(
                 "the reference \"{name}\" names version {version} of subject '{subject}', which was not found"
             ))
         })
@@ -317,9 +319,9 @@ impl<'a> Call<'a> {
         &self,
         candidate: &Candidate,
         earlier: impl Iterator<Item = &'a Version>,
-    ) -> Result<Vec<String>, Refusal> {
+    ) -> Result<Vec<String>, Rejection> {
         if let Some(flaw) = &candidate.flaw {
-            return Err(Refusal::InvalidSchema(format!("{flaw}. To accept it, set validateNewSchemas to false")));
+            return Err(Rejection::InvalidSchema(format!("{flaw}. To accept it, set validateNewSchemas to false")));
         }
         let mut earlier = earlier.peekable();
         if self.registry.setting(&self.subject, "validateFields").is_some_and(|it| *it == true) {
@@ -334,13 +336,13 @@ impl<'a> Call<'a> {
         for version in earlier.take(level.reach()) {
             bytes += version.content.text.len() + candidate.sent.text.len();
             if bytes > MAX_COMPARED_BYTES {
-                return Err(Refusal::InvalidSchema(format!(
+                return Err(Rejection::InvalidSchema(format!(
                     "comparing it with all versions takes more than {MAX_COMPARED_BYTES} bytes of text. Delete old \
                      versions, or choose a level that is not transitive"
                 )));
             }
             let old = self.registry.parse_visible(version, |subject| self.may_see(subject)).map_err(|reason| {
-                Refusal::InvalidSchema(format!(
+                Rejection::InvalidSchema(format!(
                     "it cannot be compared with version {}, which does not parse ({reason}). Delete that version, or \
                      set the subject's level to NONE",
                     version.number

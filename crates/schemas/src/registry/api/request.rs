@@ -245,7 +245,7 @@ impl Request {
         registry.versions(&subject).any(|version| registry.is_large(version))
     }
 
-    /// The right that it needs, on a subject or with `None` on the registry as a whole. `answer`
+    /// The right that it needs, on a subject or with `None` on the registry as a whole. `response`
     /// and `decide` check it. Lists and lookups by id need none, and leave out hidden subjects.
     pub fn right(&self) -> Option<(Right, Option<&str>)> {
         let right = match &self.operation {

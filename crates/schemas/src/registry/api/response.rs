@@ -35,10 +35,10 @@ impl Response {
     }
 }
 
-pub(super) type Reply = Result<Response, Refusal>;
+pub(super) type Reply = Result<Response, Rejection>;
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Refusal {
+pub(super) enum Rejection {
     #[error("{0}")]
     BadRequest(String),
     #[error("HTTP 404 Not Found")]
@@ -109,7 +109,7 @@ pub(super) fn describe(scope: &Subject) -> String {
     }
 }
 
-impl Refusal {
+impl Rejection {
     /// Its first three digits are the status.
     fn code(&self) -> u16 {
         match self {
@@ -141,15 +141,15 @@ impl Refusal {
     }
 }
 
-impl From<InvalidSchema> for Refusal {
+impl From<InvalidSchema> for Rejection {
     fn from(invalid: InvalidSchema) -> Self {
         Self::InvalidSchema(invalid.0)
     }
 }
 
-impl From<Refusal> for Response {
-    fn from(refusal: Refusal) -> Self {
-        let code = refusal.code();
-        Self::error(if code < 1000 { code } else { code / 100 }, code.into(), &refusal.to_string())
+impl From<Rejection> for Response {
+    fn from(rejection: Rejection) -> Self {
+        let code = rejection.code();
+        Self::error(if code < 1000 { code } else { code / 100 }, code.into(), &rejection.to_string())
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::request::{Change, Operation, Read};
-use super::response::Refusal;
+use super::response::Rejection;
 use super::url::{Query, segments};
 use super::{Request, Response, body};
 use crate::Format;
@@ -11,7 +11,7 @@ use crate::registry::{Guid, Subject};
 
 const ALL_CONTEXTS: &str = ":*:";
 
-type Routed = Result<(Subject, Operation), Refusal>;
+type Routed = Result<(Subject, Operation), Rejection>;
 
 impl Request {
     /// `path` and `query` are as they stand in the URL, still encoded and without the `?`.
@@ -26,13 +26,13 @@ impl Request {
         let route = |method: &str, body: &[u8]| {
             Router { method, context: context.clone(), query: Query::parse(query)?, body, cluster_id }.route(segments)
         };
-        let is_known = |method| !matches!(route(method, b""), Err(Refusal::NoSuchPath));
+        let is_known = |method| !matches!(route(method, b""), Err(Rejection::NoSuchPath));
         match route(method, body) {
             Ok((subject, operation)) => Ok(Self { subject, operation, extended: false }),
-            Err(Refusal::NoSuchPath) if ["GET", "POST", "DELETE"].into_iter().any(is_known) => {
-                Err(Refusal::WrongMethod.into())
+            Err(Rejection::NoSuchPath) if ["GET", "POST", "DELETE"].into_iter().any(is_known) => {
+                Err(Rejection::WrongMethod.into())
             }
-            Err(refusal) => Err(refusal.into()),
+            Err(rejection) => Err(rejection.into()),
         }
     }
 }
@@ -86,7 +86,7 @@ impl Router<'_> {
             }
             (_, [kind]) => Ok((self.scope(""), self.settings(kind)?)),
             (_, [kind, scope]) => Ok((self.scope(scope), self.settings(kind)?)),
-            _ => Err(Refusal::NoSuchPath),
+            _ => Err(Rejection::NoSuchPath),
         }
     }
 
@@ -97,7 +97,7 @@ impl Router<'_> {
     fn about(&self, subject: &str, operation: Operation) -> Routed {
         let subject = self.scope(subject);
         if subject.is_context() {
-            return Err(Refusal::InvalidSubject("it has a context, but no name".into()));
+            return Err(Rejection::InvalidSubject("it has a context, but no name".into()));
         }
         Ok((subject, operation))
     }
@@ -112,14 +112,14 @@ impl Router<'_> {
         }
     }
 
-    fn submission(&self) -> Result<Box<body::Submission>, Refusal> {
+    fn submission(&self) -> Result<Box<body::Submission>, Rejection> {
         body::submission(self.body, self.query.flag("normalize"), self.query.flag("force"))
     }
 
-    fn by_id(&self, path: &[&str]) -> Result<Read, Refusal> {
+    fn by_id(&self, path: &[&str]) -> Result<Read, Rejection> {
         let query = &self.query;
-        let id = |text: &str| text.parse::<i32>().map_err(|_| Refusal::NoSuchPath);
-        let guid = |text: &str| Guid::parse(text).ok_or_else(|| Refusal::NoSchemaWithId(text.to_owned()));
+        let id = |text: &str| text.parse::<i32>().map_err(|_| Rejection::NoSuchPath);
+        let guid = |text: &str| Guid::parse(text).ok_or_else(|| Rejection::NoSchemaWithId(text.to_owned()));
         Ok(match path {
             ["ids", text] | ["ids", text, "schema"] => Read::ById {
                 id: id(text)?,
@@ -135,11 +135,11 @@ impl Router<'_> {
             }
             ["guids", text] => Read::ByGuid { guid: guid(text)?, view: query.view(false)? },
             ["guids", text, "ids"] => Read::IdsOfGuid { guid: guid(text)? },
-            _ => return Err(Refusal::NoSuchPath),
+            _ => return Err(Rejection::NoSuchPath),
         })
     }
 
-    fn in_subject(&self, path: &[&str]) -> Result<Operation, Refusal> {
+    fn in_subject(&self, path: &[&str]) -> Result<Operation, Rejection> {
         let query = &self.query;
         let (filter, view, permanent) = (query.filter(), query.view(path.len() == 3)?, query.flag("permanent"));
         let change = |change| Ok(Operation::Change(change));
@@ -165,11 +165,11 @@ impl Router<'_> {
                 let pairs = query.all("key").zip(query.all("value"));
                 Read::LatestWith { properties: pairs.map(|(k, v)| (k.into(), v.into())).collect(), filter, view }
             }
-            _ => return Err(Refusal::NoSuchPath),
+            _ => return Err(Rejection::NoSuchPath),
         }))
     }
 
-    fn settings(&self, kind: &str) -> Result<Operation, Refusal> {
+    fn settings(&self, kind: &str) -> Result<Operation, Rejection> {
         self.query.reject_unsupported(&["recursive"])?;
         let (inherited, force) = (self.query.flag("defaultToGlobal"), self.query.flag("force"));
         Ok(match (self.method, kind) {
@@ -179,15 +179,15 @@ impl Router<'_> {
             ("GET", "mode") => Operation::Read(Read::Mode { inherited }),
             ("PUT", "mode") => Operation::Change(Change::SetMode { mode: body::mode(self.body)?, force }),
             ("DELETE", "mode") => Operation::Change(Change::DeleteMode),
-            _ => return Err(Refusal::NoSuchPath),
+            _ => return Err(Rejection::NoSuchPath),
         })
     }
 }
 
-fn version(text: &str) -> Result<i32, Refusal> {
+fn version(text: &str) -> Result<i32, Rejection> {
     match text.trim().parse() {
         Ok(number @ (-1 | 1..)) => Ok(number),
         _ if text.trim().eq_ignore_ascii_case("latest") => Ok(-1),
-        _ => Err(Refusal::InvalidVersion(text.to_owned())),
+        _ => Err(Rejection::InvalidVersion(text.to_owned())),
     }
 }

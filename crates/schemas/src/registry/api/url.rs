@@ -3,15 +3,15 @@
 use percent_encoding::percent_decode_str;
 
 use super::request::{Filter, Page, TextFormat, View};
-use super::response::Refusal;
+use super::response::Rejection;
 
 /// Splits before it decodes, because a subject may contain an encoded `/`.
-pub(super) fn segments(path: &str) -> Result<Vec<String>, Refusal> {
+pub(super) fn segments(path: &str) -> Result<Vec<String>, Rejection> {
     path.split('/').filter(|segment| !segment.is_empty()).map(decode).collect()
 }
 
-fn decode(text: &str) -> Result<String, Refusal> {
-    let invalid = || Refusal::BadRequest("The URL has a % that does not encode UTF-8".into());
+fn decode(text: &str) -> Result<String, Rejection> {
+    let invalid = || Rejection::BadRequest("The URL has a % that does not encode UTF-8".into());
     let decoded: Vec<u8> = percent_decode_str(text).collect();
     // The decoder passes a malformed escape through. Each valid one shortens the text by two bytes.
     if decoded.len() + 2 * text.matches('%').count() != text.len() {
@@ -24,7 +24,7 @@ fn decode(text: &str) -> Result<String, Refusal> {
 pub(super) struct Query(Vec<(String, String)>);
 
 impl Query {
-    pub fn parse(query: &str) -> Result<Self, Refusal> {
+    pub fn parse(query: &str) -> Result<Self, Rejection> {
         let pair = |pair: &str| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             Ok((decode(name)?, decode(value)?))
@@ -55,18 +55,18 @@ impl Query {
     }
 
     /// A negative number means the same as none.
-    pub fn page(&self) -> Result<Page, Refusal> {
+    pub fn page(&self) -> Result<Page, Rejection> {
         let number = |name: &str| match self.get(name).map(str::parse::<i64>) {
             None => Ok(None),
             Some(Ok(number)) => Ok(usize::try_from(number).ok()),
-            Some(Err(_)) => Err(Refusal::BadRequest(format!("The parameter {name} must be an integer"))),
+            Some(Err(_)) => Err(Rejection::BadRequest(format!("The parameter {name} must be an integer"))),
         };
         Ok(Page { offset: number("offset")?.unwrap_or(0), limit: number("limit")?.unwrap_or(usize::MAX) })
     }
 
-    pub fn view(&self, text_only: bool) -> Result<View, Refusal> {
+    pub fn view(&self, text_only: bool) -> Result<View, Rejection> {
         let word = |name| self.get(name).unwrap_or_default().trim().to_ascii_lowercase();
-        let invalid = |name, values| Err(Refusal::BadRequest(format!("The parameter {name} must be {values}")));
+        let invalid = |name, values| Err(Rejection::BadRequest(format!("The parameter {name} must be {values}")));
         let format = match word("format").as_str() {
             "" | "default" => None,
             "serialized" => Some(TextFormat::Serialized),
@@ -84,10 +84,10 @@ impl Query {
     }
 
     /// Accepts these options of Confluent's API only with a value that asks for nothing.
-    pub fn reject_unsupported(&self, names: &[&str]) -> Result<(), Refusal> {
+    pub fn reject_unsupported(&self, names: &[&str]) -> Result<(), Rejection> {
         match names.iter().find(|name| self.all(name).any(|it| !it.is_empty() && !it.eq_ignore_ascii_case("false"))) {
             Some(name) => {
-                Err(Refusal::BadRequest(format!("This registry does not support the parameter {name}. Remove it")))
+                Err(Rejection::BadRequest(format!("This registry does not support the parameter {name}. Remove it")))
             }
             None => Ok(()),
         }

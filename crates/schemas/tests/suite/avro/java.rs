@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::generate::Generator;
 use super::parse_with;
-use super::texts::{ACCEPTED, REFUSED};
+use super::texts::{ACCEPTED, REJECTED};
 
 const PAIRS: u64 = 16_000;
 
@@ -48,7 +48,7 @@ fn cases() -> Vec<Case> {
         Case { reader: generated_side(seed, 2 * seed + 1).0, writer, payload }
     });
     let side = |text| Side { imports: Vec::new(), text: super::json(text) };
-    let tables = ACCEPTED.iter().chain(REFUSED);
+    let tables = ACCEPTED.iter().chain(REJECTED);
     generated.chain(tables.map(|(text, _)| Case { reader: side(text), writer: side(text), payload: None })).collect()
 }
 
@@ -131,10 +131,10 @@ impl Tally {
 #[ignore = "long: 16,000 pairs of schemas, and needs Java and Maven"]
 fn java_agrees_on_validity_texts_compatibility_and_payloads() {
     let cases = cases();
-    let answers = ask_java(&cases);
-    assert_eq!(answers.len(), cases.len());
+    let responses = ask_java(&cases);
+    assert_eq!(responses.len(), cases.len());
     let mut tally = Tally::default();
-    for (case, java) in cases.iter().zip(&answers) {
+    for (case, java) in cases.iter().zip(&responses) {
         let schemas = tally.parse(&case.reader, &java["reader"]).zip(tally.parse(&case.writer, &java["writer"]));
         let (Some((reader, writer)), Some(rules)) = (schemas, java["rules"].as_array()) else { continue };
         tally.compare(&reader, &writer, rules);

@@ -2,7 +2,7 @@
 
 use raftsman_schemas::{Dialect, MAX_PAYLOAD_DEPTH, MAX_SCHEMA_DEPTH};
 
-use super::{assert_refused, field, json, parse, record, schema};
+use super::{assert_rejected, field, json, parse, record, schema};
 
 const HUGE_COUNT: &[u8] = b"\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01";
 
@@ -30,31 +30,31 @@ fn schemas_nest_up_to_the_limit() {
     let nested = |levels| (0..levels).fold("'int'".to_owned(), |inner, _| array(&inner));
     let deepest = schema(&nested(MAX_SCHEMA_DEPTH));
     assert_eq!(deepest.normalized_text(), json(&nested(MAX_SCHEMA_DEPTH)));
-    assert_refused(parse(&nested(MAX_SCHEMA_DEPTH + 1)), "more than 100 levels");
-    assert_refused(parse(&"[".repeat(100_000)), "more than 100 levels");
+    assert_rejected(parse(&nested(MAX_SCHEMA_DEPTH + 1)), "more than 100 levels");
+    assert_rejected(parse(&"[".repeat(100_000)), "more than 100 levels");
     let forward = joined(2000, |n| record(&format!("T{n}"), &field("f", &format!("'T{}'", (n + 1) % 2000))));
-    assert_refused(parse(&format!("[{forward}]")), "define types before their use");
+    assert_rejected(parse(&format!("[{forward}]")), "define types before their use");
 }
 
 #[test]
 fn long_names_cannot_multiply() {
-    assert_refused(parse(&record(&"n".repeat(1001), "")), "more than 1000 bytes");
+    assert_rejected(parse(&record(&"n".repeat(1001), "")), "more than 1000 bytes");
     let aliases = joined(20_000, |_| "'A'".to_owned());
     let text = format!("{{'type':'fixed','size':1,'name':'{}.F','aliases':[{aliases}]}}", "n".repeat(990));
-    assert_refused(parse(&text), "the full names take more than");
+    assert_rejected(parse(&text), "the full names take more than");
 }
 
 #[test]
-fn counts_beyond_the_payload_are_refused() {
-    assert_refused(schema("'string'").validate(HUGE_COUNT), "ends too early");
-    assert_refused(schema(&array("'int'")).decode(HUGE_COUNT), "ends too early");
+fn counts_beyond_the_payload_are_rejected() {
+    assert_rejected(schema("'string'").validate(HUGE_COUNT), "ends too early");
+    assert_rejected(schema(&array("'int'")).decode(HUGE_COUNT), "ends too early");
     for empty in ["'null'", &record("R", ""), "{'type':'fixed','name':'F','size':0}"] {
-        assert_refused(schema(&array(empty)).validate(HUGE_COUNT), "take no bytes");
+        assert_rejected(schema(&array(empty)).validate(HUGE_COUNT), "take no bytes");
     }
     let nulls = |count| format!("[{}]", joined(count, |_| "null".to_owned()));
     assert!(schema(&array("'null'")).encode(&nulls(1000)).is_ok());
-    assert_refused(schema(&array("'null'")).encode(&nulls(2000)), "take no bytes");
-    assert_refused(schema(&doubling(60, "'null'", "")).validate(&[0]), "take no bytes");
+    assert_rejected(schema(&array("'null'")).encode(&nulls(2000)), "take no bytes");
+    assert_rejected(schema(&doubling(60, "'null'", "")).validate(&[0]), "take no bytes");
 }
 
 #[test]
@@ -63,10 +63,10 @@ fn values_nest_up_to_the_limit() {
     let payload = |links| [vec![2; links], vec![0]].concat();
     let deepest = payload(MAX_PAYLOAD_DEPTH / 2 - 1);
     assert_eq!(list.encode(&list.decode(&deepest).unwrap()).unwrap(), deepest);
-    assert_refused(list.validate(&payload(MAX_PAYLOAD_DEPTH / 2)), "more than 100 levels");
+    assert_rejected(list.validate(&payload(MAX_PAYLOAD_DEPTH / 2)), "more than 100 levels");
     let endless = schema(&record("R", "{'name':'again','type':'R','default':{}}"));
-    assert_refused(endless.decode(&[]), "more than 100 levels");
-    assert_refused(endless.encode("{}"), "more than 100 levels");
+    assert_rejected(endless.decode(&[]), "more than 100 levels");
+    assert_rejected(endless.encode("{}"), "more than 100 levels");
 }
 
 #[test]
@@ -74,19 +74,19 @@ fn output_is_bounded() {
     let wide = schema(&array(&record("R", &joined(8, |n| field(&format!("{}{n}", "f".repeat(999)), "'boolean'")))));
     let payload = [&b"\xa0\x9c\x01"[..], &[0; 80_001]].concat();
     assert_eq!(wide.validate(&payload), Ok(()));
-    assert_refused(wide.decode(&payload), "the JSON has more than");
+    assert_rejected(wide.decode(&payload), "the JSON has more than");
 }
 
 #[test]
 fn exponential_searches_end() {
     let defaults = schema(&doubling(60, "'int','default':0", ",'default':{}"));
-    assert_refused(defaults.encode(&json("{'types':null,'last':{}}")), "too many steps");
+    assert_rejected(defaults.encode(&json("{'types':null,'last':{}}")), "too many steps");
 
     let twins = record("A", &field("f", &format!("['A',{}]", record("B", &field("f", "['A','B']")))));
     let value = format!("{}1{}", "{'f':".repeat(45), "}".repeat(45));
-    assert_refused(schema(&twins).encode(&json(&value)), "too many steps");
+    assert_rejected(schema(&twins).encode(&json(&value)), "too many steps");
     let with_default = record("R", &format!("{{'name':'f','type':{twins},'default':{value}}}"));
-    assert_refused(parse(&with_default), "checking the defaults takes more than");
+    assert_rejected(parse(&with_default), "checking the defaults takes more than");
 }
 
 #[test]

@@ -39,7 +39,7 @@ fn field(name: &str, schema: &str) -> String {
 }
 
 #[track_caller]
-fn assert_refused<T, E: ToString>(result: Result<T, E>, expected: &str) {
+fn assert_rejected<T, E: ToString>(result: Result<T, E>, expected: &str) {
     let message = result.err().map_or("accepted".to_owned(), |error| error.to_string());
     assert!(message.contains(expected), "expected {expected:?}, got {message:?}");
 }

@@ -1,6 +1,6 @@
 use raftsman_schemas::Dialect;
 
-use super::{assert_refused, field, json, record, schema};
+use super::{assert_rejected, field, json, record, schema};
 
 const INTS: &str = "{'type':'array','items':'int'}";
 const MAP: &str = "{'type':'map','values':'int'}";
@@ -46,7 +46,7 @@ fn arrays_may_have_several_blocks_with_or_without_a_size() {
 }
 
 #[test]
-fn damaged_payloads_are_refused_with_the_place() {
+fn corrupt_payloads_are_rejected_with_the_place() {
     let table: &[(&str, &[u8], &str)] = &[
         ("'int'", b"", "ends too early"),
         ("'int'", b"\0\0", "ends after 1 of 2 bytes"),
@@ -62,8 +62,8 @@ fn damaged_payloads_are_refused_with_the_place() {
         (&record("R", &field("all", &INTS.replace("'int'", POINT))), b"\x04\0\0\0\x04a", "R.all[1].x: the payload"),
     ];
     for (text, payload, message) in table {
-        assert_refused(schema(text).validate(payload), message);
-        assert_refused(schema(text).decode(payload), message);
+        assert_rejected(schema(text).validate(payload), message);
+        assert_rejected(schema(text).decode(payload), message);
     }
 }
 
@@ -86,7 +86,7 @@ fn encoding_takes_bare_values_of_unions_and_fills_in_defaults() {
 }
 
 #[test]
-fn json_that_does_not_fit_is_refused_with_the_place() {
+fn json_that_does_not_fit_is_rejected_with_the_place() {
     let table: &[(&str, &str, &str)] = &[
         ("'int'", "1 2", "not valid JSON"),
         ("'int'", "2147483648", "expected int, found 2147483648"),
@@ -105,6 +105,6 @@ fn json_that_does_not_fit_is_refused_with_the_place() {
         (&format!("['null',{POINT}]"), "{'y':true,'x':''}", "y: expected int, found true"),
     ];
     for (text, value, message) in table {
-        assert_refused(schema(text).encode(&json(value)), message);
+        assert_rejected(schema(text).encode(&json(value)), message);
     }
 }

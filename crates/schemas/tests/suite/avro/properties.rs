@@ -44,7 +44,7 @@ fn values_and_texts_survive_a_round_trip() {
     }
 }
 
-fn damaged(bytes: &[u8], rng: &mut SmallRng) -> Vec<u8> {
+fn corrupt(bytes: &[u8], rng: &mut SmallRng) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     let start = rng.random_range(0..=bytes.len());
     let end = (start + rng.random_range(0..4)).min(bytes.len());
@@ -55,22 +55,22 @@ fn damaged(bytes: &[u8], rng: &mut SmallRng) -> Vec<u8> {
 }
 
 #[test]
-fn damaged_schemas_payloads_and_json_are_handled_consistently() {
+fn corrupt_schemas_payloads_and_json_are_handled_consistently() {
     let (mut valid_schemas, mut valid_payloads, mut invalid_payloads) = (0, 0, 0);
     for Case { seed, text, schema, value } in cases(60) {
         let rng = &mut SmallRng::seed_from_u64(seed);
         let json = value.to_string();
         let payload = schema.encode(&json).unwrap();
         for _ in 0..10 {
-            if let Ok(other) = parse_with(&String::from_utf8_lossy(&damaged(text.as_bytes(), rng)), &[]) {
+            if let Ok(other) = parse_with(&String::from_utf8_lossy(&corrupt(text.as_bytes(), rng)), &[]) {
                 valid_schemas += 1;
                 assert!(other.problems_reading(&schema).iter().all(|it| !it.explanation.is_empty()), "seed {seed}");
                 assert_eq!(other.validate(&payload).err(), other.decode(&payload).err(), "seed {seed}");
             }
-            if let Ok(encoded) = schema.encode(&String::from_utf8_lossy(&damaged(json.as_bytes(), rng))) {
+            if let Ok(encoded) = schema.encode(&String::from_utf8_lossy(&corrupt(json.as_bytes(), rng))) {
                 assert!(schema.decode(&encoded).is_ok(), "seed {seed}");
             }
-            let payload = damaged(&payload, rng);
+            let payload = corrupt(&payload, rng);
             let decoded = schema.decode(&payload);
             assert_eq!(schema.validate(&payload).err(), decoded.clone().err(), "seed {seed}");
             match decoded {

@@ -2,7 +2,7 @@
 
 use raftsman_schemas::Dialect;
 
-use super::{assert_refused, field, json, parse, parse_with, record, schema};
+use super::{assert_rejected, field, json, parse, parse_with, record, schema};
 
 /// Texts, and what Java prints for them.
 pub const ACCEPTED: &[(&str, &str)] = &[
@@ -55,7 +55,7 @@ pub const ACCEPTED: &[(&str, &str)] = &[
 ];
 
 /// Texts that Java refuses too, and a part of our message.
-pub const REFUSED: &[(&str, &str)] = &[
+pub const REJECTED: &[(&str, &str)] = &[
     ("", "not valid JSON"),
     ("/* é */\n'int' x", "line 2 column 7"),
     ("/* 'int'", "not valid JSON"),
@@ -102,9 +102,9 @@ fn canonical_text_is_that_of_java() {
 }
 
 #[test]
-fn invalid_schemas_are_refused_with_the_reason() {
-    for (text, message) in REFUSED {
-        assert_refused(parse(text), message);
+fn invalid_schemas_are_rejected_with_the_reason() {
+    for (text, message) in REJECTED {
+        assert_rejected(parse(text), message);
     }
 }
 
@@ -145,6 +145,6 @@ fn imported_types_are_used_and_printed_by_name() {
     assert_eq!(union.record_name(&[2, 0]).as_deref(), Some("a.Unit"));
     assert_eq!([&[4, 0][..], &[6], &[]].map(|payload| union.record_name(payload)), [None, None, None]);
 
-    assert_refused(parse_with("\"a.Item\"", &imports[1..]), "in the reference \"import\": the type \"a.Unit\" is not");
-    assert_refused(parse_with(&json(&record("a.Item", "")), &imports), "two different definitions");
+    assert_rejected(parse_with("\"a.Item\"", &imports[1..]), "in the reference \"import\": the type \"a.Unit\" is not");
+    assert_rejected(parse_with(&json(&record("a.Item", "")), &imports), "two different definitions");
 }

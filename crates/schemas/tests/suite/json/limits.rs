@@ -1,6 +1,6 @@
 use raftsman_schemas::Dialect;
 
-use super::{assert_refused, complaint, rules, schema};
+use super::{assert_rejected, complaint, rules, schema};
 
 fn on_small_stack(test: fn()) {
     let thread = std::thread::Builder::new().stack_size(2 << 20).spawn(test).expect("a thread starts");
@@ -19,29 +19,29 @@ fn chain(link: &str, count: usize, last: &str) -> String {
 }
 
 #[test]
-fn circular_long_exponential_and_huge_schemas_are_refused() {
+fn circular_long_exponential_and_huge_schemas_are_rejected() {
     on_small_stack(|| {
-        assert_refused("{'$ref':'#'}", "forms a cycle");
-        assert_refused("{'anyOf':[{'type':'null'},{'not':{'$ref':'#'}}]}", "forms a cycle");
-        assert_refused("{'dependencies':{'a':{'$ref':'#'}}}", "forms a cycle");
-        assert_refused(&chain("NEXT", 2000, "{}"), "in a row");
-        assert_refused(&chain("{'anyOf':[NEXT,NEXT]}", 40, "false"), "schemas to one value");
-        assert_refused(&nest("{'not':", "{}", "}", 100_000), "levels deep");
-        assert_refused(&format!("{{'items':[{}{{}}]}}", "{'':0},".repeat(50_000)), "subschemas");
-        assert_refused(&nest(&format!("{{'$id':'{}/','not':", "a".repeat(500)), "{}", "}", 9), "longer than");
+        assert_rejected("{'$ref':'#'}", "forms a cycle");
+        assert_rejected("{'anyOf':[{'type':'null'},{'not':{'$ref':'#'}}]}", "forms a cycle");
+        assert_rejected("{'dependencies':{'a':{'$ref':'#'}}}", "forms a cycle");
+        assert_rejected(&chain("NEXT", 2000, "{}"), "in a row");
+        assert_rejected(&chain("{'anyOf':[NEXT,NEXT]}", 40, "false"), "schemas to one value");
+        assert_rejected(&nest("{'not':", "{}", "}", 100_000), "levels deep");
+        assert_rejected(&format!("{{'items':[{}{{}}]}}", "{'':0},".repeat(50_000)), "subschemas");
+        assert_rejected(&nest(&format!("{{'$id':'{}/','not':", "a".repeat(500)), "{}", "}", 9), "longer than");
     });
 }
 
 #[test]
-fn hostile_patterns_are_refused_or_matched_quickly() {
+fn hostile_patterns_are_rejected_or_matched_quickly() {
     on_small_stack(|| {
         let with = |pattern: &str| format!("{{'pattern':'{pattern}'}}");
         for pattern in ["((a{100}){100}){100}", "a{99999999999999999999999}"] {
             assert!(complaint(&schema(&with(pattern)), "'a'").contains("too many steps"), "{pattern}");
         }
         assert!(complaint(&schema(&with(&r"\\p{L}".repeat(800))), "'a'").contains("MiB of memory"));
-        assert_refused(&with(&nest("(", "a", ")", 1000)), "groups nest");
-        assert_refused(&with(&"a".repeat(5000)), "longer than");
+        assert_rejected(&with(&nest("(", "a", ")", 1000)), "groups nest");
+        assert_rejected(&with(&"a".repeat(5000)), "longer than");
         assert_eq!(complaint(&schema(&with(&nest("(b|c", "a", ")+", 20))), "'b'"), "");
         let long = format!("'{}!'", "a".repeat(50_000));
         assert!(complaint(&schema(&with("^(a+)+$")), &long).contains("does not match"));

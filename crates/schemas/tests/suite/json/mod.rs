@@ -33,7 +33,7 @@ fn schema(text: &str) -> JsonSchema {
 }
 
 #[track_caller]
-fn assert_refused(text: &str, expected: &str) {
+fn assert_rejected(text: &str, expected: &str) {
     let error = parse_with(text, &[]).err().unwrap_or_else(|| panic!("accepted: {text:.200}"));
     assert!(error.contains(expected), "{text:.200}: {error}");
 }

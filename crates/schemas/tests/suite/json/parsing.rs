@@ -1,6 +1,6 @@
 use raftsman_schemas::{Dialect, Format, Import, Schema};
 
-use super::{assert_refused, complaint, expand, parse_with, schema};
+use super::{assert_rejected, complaint, expand, parse_with, schema};
 
 #[test]
 fn texts_lose_white_space_and_are_sorted_only_on_request() {
@@ -18,7 +18,7 @@ fn texts_lose_white_space_and_are_sorted_only_on_request() {
 }
 
 #[test]
-fn a_refusal_says_what_is_wrong_and_where() {
+fn a_rejection_says_what_is_wrong_and_where() {
     for (text, expected) in [
         ("{'type':", "cannot be read as JSON"),
         ("'string'", "at #: a schema must be an object or a boolean"),
@@ -40,7 +40,7 @@ fn a_refusal_says_what_is_wrong_and_where() {
         ("{'$ref':'#a'}", "#a, which does not exist"),
         ("{'$ref':'#/title','title':'a'}", "a schema must be"),
     ] {
-        assert_refused(text, expected);
+        assert_rejected(text, expected);
     }
     let error = parse_with("{}", &[("a.json", "{'type':1}")]).err().unwrap();
     assert!(error.starts_with("at a.json#/type"), "{error}");

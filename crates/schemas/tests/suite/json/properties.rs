@@ -21,7 +21,7 @@ fn parse(document: &Value) -> JsonSchema {
 fn a_compatible_reader_accepts_what_the_writer_allows() {
     let rng = &mut StdRng::seed_from_u64(1);
     let values: Vec<_> = (0..2000).map(|_| generate::value(rng, 2).to_string()).collect();
-    let (mut checked, mut refused) = (0, 0);
+    let (mut checked, mut rejected) = (0, 0);
     for _ in 0..300 {
         let old = generate::schema(rng, 2, false);
         let mut new = old.clone();
@@ -31,7 +31,7 @@ fn a_compatible_reader_accepts_what_the_writer_allows() {
         assert_eq!(rules(&schemas[0], &parse(&documents[0])), "", "{}", documents[0]);
         for (reader, writer) in [(0, 1), (1, 0)] {
             if !schemas[reader].problems_reading(&schemas[writer]).is_empty() {
-                refused += 1;
+                rejected += 1;
                 continue;
             }
             let sample = values.iter().skip(rng.random_range(0..1940)).take(60);
@@ -42,10 +42,10 @@ fn a_compatible_reader_accepts_what_the_writer_allows() {
             }
         }
     }
-    assert!(checked > 5000 && refused > 100, "{checked} values were checked, {refused} pairs refused");
+    assert!(checked > 5000 && rejected > 100, "{checked} values were checked, {rejected} pairs refused");
 }
 
-fn damage(rng: &mut StdRng, text: &str) -> String {
+fn corruption(rng: &mut StdRng, text: &str) -> String {
     let pieces = [
         "",
         "0",
@@ -77,7 +77,7 @@ fn damage(rng: &mut StdRng, text: &str) -> String {
 }
 
 #[test]
-fn damaged_schemas_and_payloads_cause_no_panic() {
+fn corrupt_schemas_and_payloads_cause_no_panic() {
     let rng = &mut StdRng::seed_from_u64(3);
     let texts = [
         "{'$id':'a://b/c/d','items':{'$ref':'../c/./e#/x/%61~0'},'$defs':{'e':{'$id':'e','x':{'a~':{'$ref':'d'}}}}}",
@@ -90,15 +90,15 @@ fn damaged_schemas_and_payloads_cause_no_panic() {
             Some(text) => expand(text),
             None => document(&generate::schema(rng, 2, true)).to_string(),
         };
-        let Ok(damaged) = JsonSchema::parse(&damage(rng, &text), &[]) else { continue };
+        let Ok(corrupt) = JsonSchema::parse(&corruption(rng, &text), &[]) else { continue };
         parsed += 1;
         let whole = JsonSchema::parse(&text, &[]).unwrap();
-        assert!(damaged.problems_reading(&whole).len() <= 20 && whole.problems_reading(&damaged).len() <= 20);
-        assert_eq!(rules(&damaged, &JsonSchema::parse(&damaged.normalized_text(), &[]).unwrap()), "");
+        assert!(corrupt.problems_reading(&whole).len() <= 20 && whole.problems_reading(&corrupt).len() <= 20);
+        assert_eq!(rules(&corrupt, &JsonSchema::parse(&corrupt.normalized_text(), &[]).unwrap()), "");
         for payload in ["[10.75,-20,\"aA\"]", "\"aaAä\"", "{\"a\":[1],\"b\":{}}"] {
-            let payload = damage(rng, payload);
-            let decoded = damaged.decode(payload.as_bytes());
-            assert!(damaged.encode(&payload).is_err() || decoded.is_ok());
+            let payload = corruption(rng, payload);
+            let decoded = corrupt.decode(payload.as_bytes());
+            assert!(corrupt.encode(&payload).is_err() || decoded.is_ok());
         }
     }
     assert!(parsed > 50, "{parsed}");

@@ -108,7 +108,7 @@ fn payloads_agree_with_prost_reflect() {
     }
 }
 
-fn damaged(rng: &mut StdRng, original: &[u8]) -> Vec<u8> {
+fn corrupt(rng: &mut StdRng, original: &[u8]) -> Vec<u8> {
     let mut bytes = original.to_vec();
     let (at, from) = (rng.random_range(0..bytes.len()), rng.random_range(0..bytes.len()));
     match rng.random_range(0..6) {
@@ -122,7 +122,7 @@ fn damaged(rng: &mut StdRng, original: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn a_damaged_schema_is_refused_or_prints_well() {
+fn a_corrupt_schema_is_rejected_or_prints_well() {
     let mut rng = StdRng::seed_from_u64(3);
     // Without descriptor.proto, which would take most of the time.
     let text = PROTO2.replace("import \"google/protobuf/descriptor.proto\";", "");
@@ -131,8 +131,8 @@ fn a_damaged_schema_is_refused_or_prints_well() {
     let descriptor = BASE64_STANDARD.decode(parse(&text).serialized()).unwrap();
     let mut accepted = 0;
     for _ in 0..ROUNDS {
-        let as_text = String::from_utf8_lossy(&damaged(&mut rng, text.as_bytes())).into_owned();
-        for input in [as_text, base64(&damaged(&mut rng, &descriptor))] {
+        let as_text = String::from_utf8_lossy(&corrupt(&mut rng, text.as_bytes())).into_owned();
+        for input in [as_text, base64(&corrupt(&mut rng, &descriptor))] {
             if let Ok(schema) = parse_with(&input, &[]) {
                 assert_eq!(parse(&schema.canonical_text()).canonical_text(), schema.canonical_text());
                 accepted += 1;
@@ -143,7 +143,7 @@ fn a_damaged_schema_is_refused_or_prints_well() {
 }
 
 #[test]
-fn a_damaged_value_is_refused_or_stays_the_same() {
+fn a_corrupt_value_is_rejected_or_stays_the_same() {
     let mut rng = StdRng::seed_from_u64(4);
     let all = r#"{"userName":"é","rates":[1.5],"byName":{"k":{"a":1}},"next":{"kind":"SOME","inner":{}},"count":"1",
         "any":{"@type":"t/p.Second","text":"x"},"took":"-1.5s","mask":"aB","at":"2024-02-29T12:00:00.5+01:00"}"#;
@@ -151,9 +151,9 @@ fn a_damaged_value_is_refused_or_stays_the_same() {
     for (schema, json) in [(parse(PROTO3), all), (parse(PROTO2), order)] {
         let payload = schema.encode(json).unwrap();
         for _ in 0..ROUNDS * 10 {
-            let bytes = damaged(&mut rng, &payload);
+            let bytes = corrupt(&mut rng, &payload);
             assert_eq!(schema.validate(&bytes).err(), schema.decode(&bytes).err());
-            if let Ok(bytes) = schema.encode(&String::from_utf8_lossy(&damaged(&mut rng, json.as_bytes()))) {
+            if let Ok(bytes) = schema.encode(&String::from_utf8_lossy(&corrupt(&mut rng, json.as_bytes()))) {
                 assert_eq!(schema.encode(&schema.decode(&bytes).unwrap()).unwrap(), bytes);
             }
         }

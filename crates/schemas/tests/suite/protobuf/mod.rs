@@ -2,7 +2,7 @@ mod compatibility;
 mod generated;
 mod payloads;
 mod printing;
-mod refusals;
+mod rejections;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;

@@ -86,7 +86,7 @@ fn indexes_choose_the_message() {
 }
 
 #[test]
-fn bad_bytes_are_refused_with_their_field() {
+fn bad_bytes_are_rejected_with_their_field() {
     let (all, order) = (parse(PROTO3), parse(PROTO2));
     let rows: [(_, &[u8], &str); 13] = [
         (&all, &[], "the payload does not begin with message indexes"),
@@ -110,7 +110,7 @@ fn bad_bytes_are_refused_with_their_field() {
 }
 
 #[test]
-fn bad_json_is_refused_with_its_field() {
+fn bad_json_is_rejected_with_its_field() {
     let schema = parse(PROTO3);
     for (json, why) in [
         ("{", "the JSON is not valid: EOF while parsing an object at line 1 column 1"),

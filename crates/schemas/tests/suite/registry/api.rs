@@ -273,7 +273,7 @@ fn a_protobuf_reference_may_have_another_name_than_its_import() {
 }
 
 #[test]
-fn a_driver_knows_where_and_when_to_answer() {
+fn a_driver_knows_where_and_when_to_respond() {
     for (line, writes, needs_fresh_state) in [
         ("GET /schemas/types", false, false),
         ("GET /schemas/ids/1", false, false),

@@ -20,7 +20,7 @@ fn parse_error(rig: &Rig, number: i32) -> Option<String> {
 }
 
 #[test]
-fn large_requests_are_refused() {
+fn large_requests_are_rejected() {
     let body = vec![b' '; MAX_BODY_BYTES + 1];
     assert_eq!(Request::parse("POST", "/subjects/s", "", &body, "").unwrap_err().status, 413);
     let (name, deep, long) = ("n".repeat(1025), "[".repeat(10_000), "v".repeat(256 << 10));

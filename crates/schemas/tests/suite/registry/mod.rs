@@ -3,9 +3,9 @@
 mod api;
 mod confluent;
 mod limits;
+mod permissions;
 mod random;
 mod records;
 mod rig;
-mod rights;
 mod settings;
 mod wire;

@@ -36,7 +36,7 @@ fn random_write(rng: &mut StdRng) -> String {
 }
 
 /// All that the registry shows, and the ids that it would give next.
-fn answers(rig: &Rig) -> Vec<String> {
+fn responds(rig: &Rig) -> Vec<String> {
     let mut lines = vec!["GET /schemas?deleted=true".to_owned(), "GET /contexts".into(), "GET /config".into()];
     for subject in SUBJECTS {
         lines.extend(["config", "mode"].map(|kind| format!("GET /{kind}/{subject}")));
@@ -60,7 +60,7 @@ fn respell_last_key(rig: &Rig) -> Rig {
 }
 
 #[test]
-fn replay_and_compaction_change_no_answer_and_no_id_is_given_twice() {
+fn replay_and_compaction_change_no_response_and_no_id_is_given_twice() {
     let (mut registered, mut tombstones) = (0, 0);
     for seed in 0..8 {
         let rng = &mut StdRng::seed_from_u64(seed);
@@ -81,11 +81,11 @@ fn replay_and_compaction_change_no_answer_and_no_id_is_given_twice() {
                 rig = respell_last_key(&rig);
             }
             if step % 30 == 0 {
-                let expected = answers(&rig);
-                assert_eq!(answers(&rig.replayed(|_, _| true)), expected, "seed {seed}, step {step}");
-                assert_eq!(answers(&rig.compacted()), expected, "seed {seed}, step {step}");
+                let expected = responds(&rig);
+                assert_eq!(responds(&rig.replayed(|_, _| true)), expected, "seed {seed}, step {step}");
+                assert_eq!(responds(&rig.compacted()), expected, "seed {seed}, step {step}");
                 rig = rig.compacted_below(rng.random_range(0..=rig.registry.next_offset()));
-                assert_eq!(answers(&rig), expected, "seed {seed}, step {step}");
+                assert_eq!(responds(&rig), expected, "seed {seed}, step {step}");
             }
         }
     }

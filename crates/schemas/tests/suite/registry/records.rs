@@ -44,13 +44,13 @@ fn keys_are_spelled_as_other_registries_spell_them() {
 /// that were deleted permanently, lists no versions instead of refusing an unknown id, and omits
 /// the references of a schema that is looked up.
 #[test]
-fn a_topic_that_karapace_wrote_gives_karapaces_answers() {
+fn a_topic_that_karapace_wrote_gives_karapaces_responses() {
     let recording = include_str!("karapace.txt");
-    let (records, answers) = recording.split_at(recording.find("GET ").unwrap());
+    let (records, responses) = recording.split_at(recording.find("GET ").unwrap());
     let mut rig = Rig::after(records);
     let written = rig.log.len();
-    rig.compacted().run(answers);
-    rig.run(answers);
+    rig.compacted().run(responses);
+    rig.run(responses);
     assert_eq!(rig.log.len(), written, "a known schema was registered again");
     rig.run("GET /schemas/ids/8 =! 40403\nGET /schemas/ids/11 =! 40403\nPOST /subjects/new/versions $A => {\"id\":12}");
 }
@@ -252,7 +252,7 @@ fn an_imported_md5_is_the_guid_under_every_subject() {
 }
 
 #[test]
-fn a_topic_that_would_lose_schemas_is_refused() {
+fn a_topic_that_would_lose_schemas_is_rejected() {
     assert_eq!(check_topic(1, "compact"), Ok(()));
     assert!(check_topic(3, "compact").unwrap_err().to_string().contains("one partition"));
     for policy in ["delete", "compact, delete"] {
@@ -269,8 +269,8 @@ fn avro_with_an_invalid_default_is_found_compared_and_decoded() {
     };
     let mut rig = Rig::new();
     rig.write(KEY, &format!(r#"{{"id":1,"schema":{}}}"#, text("int")));
-    for (kind, answer) in [("int", r#"=> {"id":1}"#), ("string", "=! 409"), ("long", r#"=> {"id":2}"#)] {
-        rig.run(&format!(r#"POST /subjects/s/versions {{"schema":{}}} {answer}"#, text(kind)));
+    for (kind, response) in [("int", r#"=> {"id":1}"#), ("string", "=! 409"), ("long", r#"=> {"id":2}"#)] {
+        rig.run(&format!(r#"POST /subjects/s/versions {{"schema":{}}} {response}"#, text(kind)));
     }
     let schema = rig.registry.parse(rig.registry.find(SchemaId::Id(1), &Subject::new("s"), |_| true).unwrap()).unwrap();
     assert_eq!(schema.decode(&[6]).unwrap(), r#"{"n":3}"#);

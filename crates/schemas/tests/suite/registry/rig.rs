@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_schemas::registry::{Record, Registry, Request, Response, Right, Skipped, answer, decide};
+use raftsman_schemas::registry::{Record, Registry, Request, Response, Right, Skipped, decide, respond};
 use serde_json::Value;
 
 /// In a script, `$A` is the first of these as a JSON string. All are spelled as they are stored.
@@ -83,13 +83,13 @@ impl Rig {
     }
 
     pub fn send(&mut self, line: &str) -> Response {
-        request(line).map_or_else(|refusal| refusal, |request| self.serve(request))
+        request(line).map_or_else(|rejection| rejection, |request| self.serve(request))
     }
 
     pub fn serve(&mut self, request: Request) -> Response {
         let request = request.with_extended_fields(self.extended);
         if !request.writes() {
-            return answer(&self.registry, &request, &self.allowed);
+            return respond(&self.registry, &request, &self.allowed);
         }
         let decision = decide(&self.registry, &request, &self.allowed);
         assert!(decision.response.status == 200 || decision.records.is_empty());

@@ -26,7 +26,7 @@ fn each_level_compares_with_its_versions_in_its_direction() {
 }
 
 #[test]
-fn a_refusal_names_the_field_the_rule_and_the_version() {
+fn a_rejection_names_the_field_the_rule_and_the_version() {
     Rig::after(
         r#"
         POST /compatibility/subjects/s/versions/latest $A => {"is_compatible":true}
@@ -80,7 +80,7 @@ fn a_config_is_inherited_field_by_field() {
 }
 
 #[test]
-fn read_only_refuses_every_change_but_that_of_the_mode() {
+fn read_only_rejects_every_change_but_that_of_the_mode() {
     Rig::after(
         r#"
         POST /subjects/s/versions $A
@@ -216,7 +216,7 @@ fn rules_are_stored_and_merged_by_name() {
 }
 
 #[test]
-fn a_compatibility_group_is_checked_by_itself() {
+fn a_compatibility_group_is_checked_automatically() {
     Rig::after(
         r#"
         PUT /config/s {"compatibilityGroup":"major"}

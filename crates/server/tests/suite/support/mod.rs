@@ -6,7 +6,7 @@ use std::time::Duration;
 use raftsman_client::{Client, ClientOptions};
 use raftsman_server::{Server, ServerConfig, ServerHandle};
 
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub struct Node {
     pub client: Client,
@@ -25,7 +25,7 @@ impl Node {
         let overrides: Vec<_> = overrides.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
         let config = ServerConfig::load(None, &overrides, std::iter::empty()).unwrap().0;
         let handle = Server::start(config, None).unwrap();
-        tokio::time::timeout(PATIENCE, handle.wait_ready()).await.unwrap().unwrap();
+        tokio::time::timeout(WAIT_TIMEOUT, handle.wait_ready()).await.unwrap().unwrap();
         let bootstrap = handle.client_address("PLAINTEXT").unwrap().to_string();
         let client = Client::connect(&bootstrap, ClientOptions::default()).await.unwrap();
         Node { client, handle }

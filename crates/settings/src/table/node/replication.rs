@@ -1,7 +1,7 @@
 use crate::table::*;
 
 /// Higher values of `num.replica.fetchers` are reduced to this. Each stream has its own connection and buffers.
-pub const REPLICA_FETCHERS_MAX: usize = 16;
+pub const MAX_REPLICA_FETCHERS: usize = 16;
 
 settings! {
     OfNode:

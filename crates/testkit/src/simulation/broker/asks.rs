@@ -84,7 +84,7 @@ impl Asks {
         })
     }
 
-    pub fn answered(&mut self, controller: i32) {
+    pub fn responded(&mut self, controller: i32) {
         self.active = Some(controller);
     }
 
@@ -94,7 +94,7 @@ impl Asks {
 }
 
 impl BrokerProcess {
-    /// Sends a request to the active controller. The outcome is passed to `answered`.
+    /// Sends a request to the active controller. The outcome is passed to `responded`.
     pub(super) fn ask(
         &mut self,
         request: Request,
@@ -137,21 +137,21 @@ impl BrokerProcess {
                 env.send(connection, me, Frame::Ask(Box::new(request)));
             }
             EndEvent::NotConnected { .. } => self.again(id, connection, env),
-            EndEvent::Closed => self.no_answer(id, connection, env),
-            EndEvent::Frame(Frame::Answer(answer)) => {
+            EndEvent::Closed => self.no_response(id, connection, env),
+            EndEvent::Frame(Frame::Reply(response)) => {
                 let peer = env.peer(connection, me);
                 env.close(connection, me);
                 self.asks.connections.remove(&connection);
-                match answer {
+                match response {
                     Ok(reply) => {
                         if let Some(Endpoint::Controller(controller)) = peer {
-                            self.asks.answered(controller);
+                            self.asks.responded(controller);
                         }
                         self.asks.open.remove(&id).into_iter().for_each(|ask| {
-                            self.answered(ask.purpose, Ok(reply.clone()), env);
+                            self.responded(ask.purpose, Ok(reply.clone()), env);
                         });
                     }
-                    Err(NotDecided::Unknown) => self.no_answer(id, connection, env),
+                    Err(NotDecided::Unknown) => self.no_response(id, connection, env),
                     Err(NotDecided::NotActive | NotDecided::Overloaded) => {
                         if ask_is_single(&self.asks, id) {
                             self.unsent(id);
@@ -171,14 +171,14 @@ impl BrokerProcess {
         }
     }
 
-    fn no_answer(&mut self, id: u64, connection: ConnectionId, env: &mut Environment) {
+    fn no_response(&mut self, id: u64, connection: ConnectionId, env: &mut Environment) {
         let repeats = self.asks.open.get(&id).is_some_and(|ask| ask.repeats || !ask.sent);
         if repeats {
             self.again(id, connection, env);
         } else if let Some(ask) = self.asks.open.remove(&id) {
             self.asks.connections.remove(&connection);
             self.asks.disproved();
-            self.answered(ask.purpose, Err(AskFailure::Unknown), env);
+            self.responded(ask.purpose, Err(AskFailure::Unknown), env);
         }
     }
 
@@ -199,18 +199,18 @@ impl BrokerProcess {
         }
         self.asks.disproved();
         let failure = if ask.sent { AskFailure::Unknown } else { AskFailure::NotTaken };
-        self.answered(ask.purpose, Err(failure), env);
+        self.responded(ask.purpose, Err(failure), env);
     }
 
-    fn answered(&mut self, purpose: AskPurpose, answer: Result<Reply, AskFailure>, env: &mut Environment) {
+    fn responded(&mut self, purpose: AskPurpose, response: Result<Reply, AskFailure>, env: &mut Environment) {
         match purpose {
-            AskPurpose::Register => self.registration_answered(answer, env),
-            AskPurpose::AlterPartition => self.isr_answered(answer),
-            AskPurpose::Places => self.directories_reported(answer),
-            AskPurpose::RemoteLogs => self.remote_logs_answered(answer, env),
+            AskPurpose::Register => self.on_registration_response(response, env),
+            AskPurpose::AlterPartition => self.on_isr_response(response),
+            AskPurpose::Places => self.directories_reported(response),
+            AskPurpose::RemoteLogs => self.on_remote_logs_response(response, env),
             AskPurpose::Ignored => {}
-            AskPurpose::ProducerId(call) => self.producer_id_given(call, answer),
-            AskPurpose::Forwarded { connection, correlation } => self.forwarded(connection, correlation, answer, env),
+            AskPurpose::ProducerId(call) => self.producer_id_given(call, response),
+            AskPurpose::Forwarded { connection, correlation } => self.forwarded(connection, correlation, response, env),
         }
     }
 

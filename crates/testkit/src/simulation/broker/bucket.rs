@@ -100,14 +100,14 @@ impl BrokerProcess {
         }
     }
 
-    pub(super) fn remote_logs_answered(&mut self, answer: Result<Reply, AskFailure>, env: &mut Environment) {
+    pub(super) fn on_remote_logs_response(&mut self, response: Result<Reply, AskFailure>, env: &mut Environment) {
         let Some(commit) = self.bucket.commits.pop() else { return };
-        let answer = match answer {
+        let response = match response {
             Ok(Reply::AlterRemoteLogs(codes)) => codes.map_err(|error| IsrChangeFailure::NotTaken(error.to_string())),
             Ok(_) | Err(AskFailure::Unknown) => Err(IsrChangeFailure::Unknown("no answer".to_owned())),
             Err(AskFailure::NotTaken) => Err(IsrChangeFailure::NotTaken("no active controller".to_owned())),
         };
-        self.bucket.is_waiting = !commit.answered(&answer);
+        self.bucket.is_waiting = !commit.responded(&response);
         if self.bucket.is_waiting {
             let pause = env.millis(20, 300);
             self.set_timer(env, pause, NodeTimer::CommitAgain);

@@ -77,7 +77,7 @@ impl BrokerProcess {
         Ok((deleted.before, self.replicas.wait_for_deletion(at, deleted).map_err(code)?))
     }
 
-    pub(super) fn answer_deletions(&mut self, env: &mut Environment) {
+    pub(super) fn complete_deletions(&mut self, env: &mut Environment) {
         let (me, image) = (self.me(), &self.published);
         let Deletions { waiting, news } = &mut self.deletions;
         waiting.retain_mut(|pending| {

@@ -18,7 +18,7 @@ use raftsman_replica::sim::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};
 
 /// `offsets.commit.timeout.ms`.
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(1500);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// The version of every request. In it members get their ids before they join (KIP-394), and topics
 /// have names, not ids.
 pub(super) const VERSION: i16 = 5;
@@ -63,7 +63,7 @@ impl GroupCoordinator {
         let me = BrokerId(setup.node);
         let max_batch = 1 << 20;
         GroupCoordinator {
-            coordinator: SteppedGroups::new(config, ANSWER_TIMEOUT, max_batch, me, replicas, clock, setup.rng(0)),
+            coordinator: SteppedGroups::new(config, RESPONSE_TIMEOUT, max_batch, me, replicas, clock, setup.rng(0)),
             questions: Vec::new(),
             unproven: Vec::new(),
             told: Arc::default(),

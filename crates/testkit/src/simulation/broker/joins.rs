@@ -142,7 +142,7 @@ impl BrokerProcess {
             // previous one, so it must not fail the verification.
             Ok(verification) => Some(verification).filter(|_| !client.bumps_epoch),
             Err(error) => {
-                let response = ClientResponse::Group(Box::new(request.refusal(VERSION, error)));
+                let response = ClientResponse::Group(Box::new(request.rejection(VERSION, error)));
                 return env.send(connection, self.me(), Frame::Response { correlation, response });
             }
         };
@@ -225,7 +225,7 @@ impl BrokerProcess {
                 if error == ErrorCode::None {
                     return self.group_asks(connection, correlation, *request, verification, env);
                 }
-                let response = ClientResponse::Group(Box::new(request.refusal(VERSION, error)));
+                let response = ClientResponse::Group(Box::new(request.rejection(VERSION, error)));
                 env.send(connection, self.me(), Frame::Response { correlation, response });
             }
         }

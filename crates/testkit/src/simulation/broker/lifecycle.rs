@@ -7,7 +7,7 @@ use raftsman_controller::decide::{
 };
 use raftsman_controller::heartbeat::{Delays, Heartbeat};
 use raftsman_metadata::{Listener, features};
-use raftsman_replica::{HeartbeatAnswer, IsrChange, IsrChangeFailure, IsrChangeResult};
+use raftsman_replica::{HeartbeatOutcome, IsrChange, IsrChangeFailure, IsrChangeResult};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, MonotonicTime, TopicIdPartition};
 
 use super::BrokerProcess;
@@ -21,13 +21,13 @@ const RETRY: Duration = Duration::from_millis(50);
 const REGISTER_TIMEOUT: Duration = Duration::from_millis(2000);
 const ISR_TIMEOUT: Duration = Duration::from_millis(4000);
 /// The number of unanswered heartbeats at which a stream counts as stuck.
-const UNANSWERED_MAX: usize = 32;
+const MAX_PENDING: usize = 32;
 
 /// A broker's registration and session.
 #[derive(Debug)]
 pub(super) struct Lifecycle {
     clean_shutdown_epoch: BrokerEpoch,
-    damaged: Vec<TopicIdPartition>,
+    corrupt: Vec<TopicIdPartition>,
     broker_epoch: BrokerEpoch,
     registered: bool,
     pub unfenced: bool,
@@ -44,15 +44,15 @@ pub(super) struct Lifecycle {
 struct ControllerSession {
     connection: ConnectionId,
     stands: bool,
-    unanswered: VecDeque<MonotonicTime>,
+    pending: VecDeque<MonotonicTime>,
     last_reply: MonotonicTime,
 }
 
 impl Lifecycle {
-    pub fn new(clean_shutdown_epoch: BrokerEpoch, damaged: Vec<TopicIdPartition>) -> Lifecycle {
+    pub fn new(clean_shutdown_epoch: BrokerEpoch, corrupt: Vec<TopicIdPartition>) -> Lifecycle {
         Lifecycle {
             clean_shutdown_epoch,
-            damaged,
+            corrupt,
             broker_epoch: BrokerEpoch::NONE,
             registered: false,
             unfenced: false,
@@ -111,7 +111,7 @@ impl BrokerProcess {
             boot_id: self.setup.boot_id.clone(),
             clean_shutdown_epoch: if again { self.lifecycle.broker_epoch } else { self.lifecycle.clean_shutdown_epoch },
             min_insync_replicas: None,
-            damaged: if again { missing.gone.into_iter().collect() } else { self.lifecycle.damaged.clone() },
+            corrupt: if again { missing.gone.into_iter().collect() } else { self.lifecycle.corrupt.clone() },
             missing: missing.unconfirmed.into_iter().collect(),
             log_durability: self.setup.durability,
             is_cordoned: false,
@@ -120,8 +120,8 @@ impl BrokerProcess {
         self.ask(Request::RegisterBroker(request), AskPurpose::Register, (REGISTER_TIMEOUT, true), env);
     }
 
-    pub(super) fn registration_answered(&mut self, answer: Result<Reply, AskFailure>, env: &mut Environment) {
-        let Ok(Reply::RegisterBroker(Ok(registered))) = answer else {
+    pub(super) fn on_registration_response(&mut self, response: Result<Reply, AskFailure>, env: &mut Environment) {
+        let Ok(Reply::RegisterBroker(Ok(registered))) = response else {
             return self.set_timer(env, RETRY, NodeTimer::Register);
         };
         env.trace.say(env.now(), || format!("broker {} registered: {registered:?}", self.setup.node));
@@ -139,7 +139,7 @@ impl BrokerProcess {
         let connection = env.dial(self.me(), self.setup.life, Endpoint::Controller(target));
         let last_reply = self.now();
         self.lifecycle.session =
-            Some(ControllerSession { connection, stands: false, unanswered: VecDeque::new(), last_reply });
+            Some(ControllerSession { connection, stands: false, pending: VecDeque::new(), last_reply });
     }
 
     pub(super) fn session_event(&mut self, what: EndEvent, env: &mut Environment) {
@@ -156,7 +156,7 @@ impl BrokerProcess {
             EndEvent::Frame(Frame::HeartbeatReply(reply)) => {
                 session.last_reply = now;
                 let connection = session.connection;
-                let sent = session.unanswered.pop_front();
+                let sent = session.pending.pop_front();
                 match reply.error {
                     ErrorCode::None => {}
                     ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered => {
@@ -169,15 +169,15 @@ impl BrokerProcess {
                     }
                 }
                 if let Some(Endpoint::Controller(controller)) = env.peer(connection, self.me()) {
-                    self.asks.answered(controller);
+                    self.asks.responded(controller);
                 }
                 if let Some(sent) = sent {
-                    let answer = HeartbeatAnswer {
+                    let response = HeartbeatOutcome {
                         fenced: reply.fenced,
                         metadata_version: reply.metadata_version,
                         unclean_leader_election: Some(reply.unclean_leader_election),
                     };
-                    self.replicas.controller_heard(sent, &answer);
+                    self.replicas.controller_heard(sent, &response);
                 }
                 self.lifecycle.unfenced = !reply.fenced;
                 self.lifecycle.may_shut_down |= reply.may_shut_down;
@@ -239,8 +239,8 @@ impl BrokerProcess {
         };
         let me = self.me();
         let Some(session) = self.lifecycle.session.as_mut().filter(|session| session.stands) else { return };
-        if session.unanswered.len() < UNANSWERED_MAX {
-            session.unanswered.push_back(now);
+        if session.pending.len() < MAX_PENDING {
+            session.pending.push_back(now);
             heartbeat.logs = self.replicas.manager().take_log_reports();
             env.send(session.connection, me, Frame::Heartbeat(heartbeat));
         }
@@ -282,16 +282,16 @@ impl BrokerProcess {
     }
 
     /// Handles the controller's reply. Without one, the directories are reported again.
-    pub(super) fn directories_reported(&mut self, answer: Result<Reply, AskFailure>) {
+    pub(super) fn directories_reported(&mut self, response: Result<Reply, AskFailure>) {
         let said = self.places.take().unwrap_or_default();
-        if let Ok(Reply::Done(Ok(()))) = answer {
+        if let Ok(Reply::Done(Ok(()))) = response {
             self.link.placed(&said);
         }
     }
 
-    pub(super) fn isr_answered(&mut self, answer: Result<Reply, AskFailure>) {
+    pub(super) fn on_isr_response(&mut self, response: Result<Reply, AskFailure>) {
         let Some(request) = self.isr.take() else { return };
-        let answer = match answer {
+        let response = match response {
             Ok(Reply::AlterPartition(Ok(results))) => {
                 Ok(results.into_iter().map(|result| IsrChangeResult { at: result.at, error: result.error }).collect())
             }
@@ -299,7 +299,7 @@ impl BrokerProcess {
             Ok(_) | Err(AskFailure::Unknown) => Err(IsrChangeFailure::Unknown("no answer".to_owned())),
             Err(AskFailure::NotTaken) => Err(IsrChangeFailure::NotTaken("no active controller".to_owned())),
         };
-        request.answered(answer);
+        request.responded(response);
     }
 }
 

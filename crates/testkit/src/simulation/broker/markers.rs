@@ -82,7 +82,7 @@ impl BrokerProcess {
                 self.ask_peer(leader, request, PeerPurpose::Markers(id), env);
             }
         }
-        self.answer_marker_call(id);
+        self.respond_to_marker_call(id);
     }
 
     /// Writes markers for the coordinator on another broker.
@@ -145,7 +145,7 @@ impl BrokerProcess {
     }
 
     /// Answers the requests whose markers are committed by now.
-    pub(super) fn answer_markers(&mut self, env: &mut Environment) {
+    pub(super) fn respond_to_markers(&mut self, env: &mut Environment) {
         let (now, me) = (self.now(), self.me());
         let mut written = Vec::new();
         self.markers.local.retain_mut(|local| {
@@ -184,15 +184,15 @@ impl BrokerProcess {
             let outcome = outcomes.iter().find(|(of, _)| *of == partition).map(|(_, error)| *error);
             call.outcomes.push((partition, outcome.unwrap_or(ErrorCode::NetworkException)));
         }
-        self.answer_marker_call(id);
+        self.respond_to_marker_call(id);
     }
 
     /// Gives the coordinator its answer once all leaders have answered.
-    fn answer_marker_call(&mut self, id: u64) {
+    fn respond_to_marker_call(&mut self, id: u64) {
         if self.markers.calls.get(&id).is_some_and(|call| call.open.is_empty())
             && let Some(MarkerCall { call, asked, outcomes, .. }) = self.markers.calls.remove(&id)
         {
-            self.transactions.coordinator.answered(call, CallResult::Markers(asked, outcomes));
+            self.transactions.coordinator.responded(call, CallResult::Markers(asked, outcomes));
         }
     }
 }

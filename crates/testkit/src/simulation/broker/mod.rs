@@ -28,7 +28,7 @@ use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_replica::sim::{AcceptedStream, Cleaning, Flush, IsrRequest, SteppedReplicas};
-use raftsman_replica::{Clock, OpenError, RefusedBatches, ReplicaConfig};
+use raftsman_replica::{Clock, OpenError, RejectedBatches, ReplicaConfig};
 use raftsman_types::{BrokerId, Caller, DirectoryId, IncarnationId, MonotonicTime, TopicIdPartition};
 
 use self::asks::{AskPurpose, Asks};
@@ -130,7 +130,7 @@ pub(crate) struct BrokerProcess {
     streams: BTreeMap<BrokerId, LeaderConnection>,
     accepted: BTreeMap<ConnectionId, AcceptedStream>,
     produces: Vec<PendingProduce>,
-    refused: BTreeMap<ConnectionId, RefusedBatches>,
+    rejected: BTreeMap<ConnectionId, RejectedBatches>,
     /// Requests that are held after a pause, until the broker knows whether it still leads.
     held: Vec<(ConnectionId, u64, ClientRequest)>,
     deletions: Deletions,
@@ -158,7 +158,7 @@ impl BrokerProcess {
         let config = setup.replica_config(&bucket);
         let clock: Arc<dyn Clock> = Arc::clone(&setup.clock) as Arc<dyn Clock>;
         let replicas = SteppedReplicas::open(config, files, Arc::clone(&link) as Arc<_>, clock)?;
-        let lifecycle = Lifecycle::new(replicas.manager().clean_shutdown_epoch(), replicas.manager().damaged());
+        let lifecycle = Lifecycle::new(replicas.manager().clean_shutdown_epoch(), replicas.manager().corrupt());
         let groups = GroupCoordinator::new(&setup, &replicas);
         let transactions = TransactionCoordinator::new(&setup, &replicas);
         let share_states = ShareStates::new(&setup, &replicas);
@@ -181,7 +181,7 @@ impl BrokerProcess {
             streams: BTreeMap::new(),
             accepted: BTreeMap::new(),
             produces: Vec::new(),
-            refused: BTreeMap::new(),
+            rejected: BTreeMap::new(),
             held: Vec::new(),
             deletions: Deletions::default(),
             bucket,
@@ -309,7 +309,7 @@ impl BrokerProcess {
                 stream.ended();
             }
             self.produces.retain(|produce| produce.connection != connection);
-            self.refused.remove(&connection);
+            self.rejected.remove(&connection);
             self.held.retain(|(of, _, _)| *of != connection);
             self.groups.closed(connection);
             self.transactions.closed(connection);
@@ -372,11 +372,11 @@ impl BrokerProcess {
         self.tend_bucket(env);
         self.send_reports(env);
         self.tend_streams(env);
-        self.answer_produces(env);
-        self.answer_deletions(env);
+        self.complete_produces(env);
+        self.complete_deletions(env);
         self.tend_groups(env);
         self.tend_transactions(env);
-        self.answer_markers(env);
+        self.respond_to_markers(env);
         self.tend_share_states(env);
         self.tend_shares(env);
     }

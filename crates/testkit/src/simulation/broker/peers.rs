@@ -79,10 +79,10 @@ impl BrokerProcess {
                 self.markers_written(call, peer, outcomes);
             }
             (PeerPurpose::ShareState(ask), Some(ClientResponse::ShareState(reply))) => {
-                self.share_state_answered(ask, reply, env);
+                self.on_share_state_response(ask, reply, env);
             }
             (PeerPurpose::ShareState(ask), _) => {
-                self.share_state_answered(ask, Err(ErrorCode::NetworkException), env);
+                self.on_share_state_response(ask, Err(ErrorCode::NetworkException), env);
             }
             (PeerPurpose::Markers(call), _) => self.markers_written(call, peer, Vec::new()),
         }

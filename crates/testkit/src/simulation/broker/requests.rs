@@ -202,8 +202,8 @@ impl BrokerProcess {
                     None
                 }
                 Err(error) => {
-                    let refused = self.refused.entry(connection).or_default();
-                    refused.answered(&at, &header, Some(error.error_code()));
+                    let rejected = self.rejected.entry(connection).or_default();
+                    rejected.responded(&at, &header, Some(error.error_code()));
                     Some(ClientResponse::Produced(Err(error.error_code())))
                 }
             },
@@ -219,15 +219,15 @@ impl BrokerProcess {
         status: Option<Result<TransactionStatus, ErrorCode>>,
     ) -> Result<Appended, ErrorCode> {
         let ProduceRequest { connection, at, acks, batch, transaction, .. } = request;
-        let refused = self.refused.entry(connection).or_default();
-        let before = refused.refusal_before(&at, header);
-        let follows_refusal = before.is_some();
+        let rejected = self.rejected.entry(connection).or_default();
+        let before = rejected.rejection_before(&at, header);
+        let follows_rejection = before.is_some();
         let origin = match (status, transaction) {
             (Some(status), Some(client)) => status.map(|status| {
                 let bumps_epoch = client.bumps_epoch;
-                AppendOrigin::Transaction(TransactionalBatch { status, bumps_epoch, follows_refusal })
+                AppendOrigin::Transaction(TransactionalBatch { status, bumps_epoch, follows_rejection })
             }),
-            _ if follows_refusal => Ok(AppendOrigin::ClientAfterRefusal),
+            _ if follows_rejection => Ok(AppendOrigin::ClientAfterRejection),
             _ => Ok(AppendOrigin::Client),
         };
         let appended = match (self.published.partition(at), origin) {
@@ -241,19 +241,19 @@ impl BrokerProcess {
             (Err(ErrorCode::OutOfOrderSequenceNumber), Some(error)) => Err(error),
             (appended, _) => appended,
         };
-        refused.answered(&at, header, appended.err());
+        rejected.responded(&at, header, appended.err());
         appended
     }
 
-    pub(super) fn answer_produces(&mut self, env: &mut Environment) {
+    pub(super) fn complete_produces(&mut self, env: &mut Environment) {
         let me = self.me();
         self.produces.retain_mut(|produce| {
             let response = match produce.wait.state() {
                 CommitState::Waiting => return true,
                 CommitState::Committed => produced(produce.appended),
                 CommitState::Failed(error) => {
-                    let refused = self.refused.entry(produce.connection).or_default();
-                    refused.answered(&produce.at, &produce.batch, Some(error.error_code()));
+                    let rejected = self.rejected.entry(produce.connection).or_default();
+                    rejected.responded(&produce.at, &produce.batch, Some(error.error_code()));
                     ClientResponse::Produced(Err(error.error_code()))
                 }
             };
@@ -268,10 +268,10 @@ impl BrokerProcess {
         &mut self,
         connection: ConnectionId,
         correlation: u64,
-        answer: Result<Reply, AskFailure>,
+        response: Result<Reply, AskFailure>,
         env: &mut Environment,
     ) {
-        let response = match answer {
+        let response = match response {
             Ok(Reply::AllocateProducerIds(block)) => {
                 let id = block.map(|block| block.first_producer_id).map_err(|error| error.code);
                 ClientResponse::ProducerId(id)

@@ -18,8 +18,8 @@ use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ClientRequest, ClientResponse, ConnectionId, Frame, NodeTimer};
 
 /// How long a leader retries one request to the share coordinator.
-const PATIENCE: Duration = Duration::from_millis(2000);
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(1500);
+const WAIT_TIMEOUT: Duration = Duration::from_millis(2000);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// The pause before a retry.
 const PAUSE: Duration = Duration::from_millis(20);
 const MAX_BATCH_BYTES: usize = 1_000_000;
@@ -54,7 +54,7 @@ impl ShareStates {
     pub fn new(setup: &BrokerSetup, replicas: &SteppedReplicas) -> ShareStates {
         let coordinator = SteppedShareStates::new(
             (),
-            ANSWER_TIMEOUT,
+            RESPONSE_TIMEOUT,
             MAX_BATCH_BYTES,
             BrokerId(setup.node),
             replicas,
@@ -88,7 +88,7 @@ impl BrokerProcess {
     /// which the answer reaches `share_state_told`.
     pub(super) fn ask_share_state(&mut self, request: Request, env: &mut Environment) -> u64 {
         let id = env.next_number();
-        self.share_states.asks.insert(id, ShareStateAsk { request, gives_up_at: self.now() + PATIENCE });
+        self.share_states.asks.insert(id, ShareStateAsk { request, gives_up_at: self.now() + WAIT_TIMEOUT });
         self.set_timer(env, Duration::ZERO, NodeTimer::AskShareState(id));
         id
     }
@@ -108,12 +108,12 @@ impl BrokerProcess {
                 let request = ClientRequest::ShareState(Box::new(request));
                 self.ask_peer(leader, request, PeerPurpose::ShareState(id), env);
             }
-            None => self.share_state_answered(id, Err(ErrorCode::CoordinatorNotAvailable), env),
+            None => self.on_share_state_response(id, Err(ErrorCode::CoordinatorNotAvailable), env),
         }
     }
 
     /// Handles a share coordinator's reply, or the error that stands for a missing one.
-    pub(super) fn share_state_answered(&mut self, id: u64, reply: Reply, env: &mut Environment) {
+    pub(super) fn on_share_state_response(&mut self, id: u64, reply: Reply, env: &mut Environment) {
         let Some(ask) = self.share_states.asks.get(&id) else { return };
         if matches!(&reply, Err(error) if is_temporary(*error)) && self.now() < ask.gives_up_at {
             return self.set_timer(env, PAUSE, NodeTimer::AskShareState(id));
@@ -139,15 +139,15 @@ impl BrokerProcess {
             states.put(asked_by, request);
         }
         states.coordinator.take_up_commits(&self.replicas);
-        let mut answered = Vec::new();
+        let mut responded = Vec::new();
         states.questions.retain_mut(|(asked_by, question)| {
             let Some(reply) = question.poll(now) else { return true };
-            answered.push((*asked_by, reply));
+            responded.push((*asked_by, reply));
             false
         });
-        for (asked_by, reply) in answered {
+        for (asked_by, reply) in responded {
             match asked_by {
-                ShareStateCaller::Here(id) => self.share_state_answered(id, reply, env),
+                ShareStateCaller::Here(id) => self.on_share_state_response(id, reply, env),
                 ShareStateCaller::Peer(connection, correlation) => {
                     let response = ClientResponse::ShareState(reply);
                     env.send(connection, self.me(), Frame::Response { correlation, response });

@@ -10,7 +10,7 @@ use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Fr
 use crate::simulation::environment::network::FIRST_PORT;
 
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);
-const BACKOFF_MAX: Duration = Duration::from_millis(50);
+const MAX_BACKOFF: Duration = Duration::from_millis(50);
 /// The interval at which an unreachable leader is reported again.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -117,7 +117,7 @@ impl BrokerProcess {
             EndEvent::Frame(_) => {}
             EndEvent::NotConnected { .. } | EndEvent::Closed => {
                 let stood = out.stands;
-                out.backoff = if stood { Duration::ZERO } else { (out.backoff * 2).clamp(FIRST_BACKOFF, BACKOFF_MAX) };
+                out.backoff = if stood { Duration::ZERO } else { (out.backoff * 2).clamp(FIRST_BACKOFF, MAX_BACKOFF) };
                 if stood || out.reported.is_none_or(|at| now.since(at) >= REPORT_INTERVAL) {
                     out.reported = Some(now);
                     raftsman_replica::ControllerLink::report_unreachable(&*self.link, leader);

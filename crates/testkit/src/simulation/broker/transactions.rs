@@ -21,7 +21,7 @@ use super::{BrokerProcess, BrokerSetup};
 use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ClientResponse, ConnectionId, Frame, NodeTimer};
 
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(3000);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(3000);
 const PRODUCER_ID_TIMEOUT: Duration = Duration::from_millis(3000);
 const MAX_BATCH_BYTES: usize = 1_000_000;
 
@@ -32,7 +32,7 @@ pub(super) struct TransactionCoordinator {
     /// Requests that wait for proof that this broker still leads.
     unproven: Vec<(TransactionCaller, RequestContext, Request, ProofOfLeadership)>,
     /// Answers that are sent next.
-    answered: Vec<(TransactionCaller, Reply)>,
+    responded: Vec<(TransactionCaller, Reply)>,
     /// Calls that wait for an unused producer id.
     producer_ids: BTreeMap<u64, PendingCall<Transactions>>,
     timers: CoordinatorTimers,
@@ -51,7 +51,7 @@ impl TransactionCoordinator {
     pub fn new(setup: &BrokerSetup, replicas: &SteppedReplicas) -> TransactionCoordinator {
         let coordinator = SteppedTransactions::new(
             TransactionsConfig::default(),
-            ANSWER_TIMEOUT,
+            RESPONSE_TIMEOUT,
             MAX_BATCH_BYTES,
             BrokerId(setup.node),
             replicas,
@@ -62,7 +62,7 @@ impl TransactionCoordinator {
             coordinator,
             questions: Vec::new(),
             unproven: Vec::new(),
-            answered: Vec::new(),
+            responded: Vec::new(),
             producer_ids: BTreeMap::new(),
             timers: CoordinatorTimers::default(),
         }
@@ -96,8 +96,8 @@ impl BrokerProcess {
         if let Request::AddPartitions(asked) = &request
             && !asked.partitions.iter().all(|partition| has_partition(&self.published, partition))
         {
-            let refusal = request.refusal(ErrorCode::UnknownTopicOrPartition);
-            self.transactions.answered.push((asked_by, refusal));
+            let rejection = request.rejection(ErrorCode::UnknownTopicOrPartition);
+            self.transactions.responded.push((asked_by, rejection));
             return;
         }
         let request_context = RequestContext { version, client_id: Str::default(), client_host: Str::default() };
@@ -123,13 +123,13 @@ impl BrokerProcess {
         for call in transactions.coordinator.take_calls() {
             self.call_others(call, env);
         }
-        let mut answered = std::mem::take(&mut self.transactions.answered);
+        let mut responded = std::mem::take(&mut self.transactions.responded);
         self.transactions.questions.retain_mut(|(asked_by, question)| {
             let Some(reply) = question.poll(now) else { return true };
-            answered.push((*asked_by, reply));
+            responded.push((*asked_by, reply));
             false
         });
-        for (asked_by, reply) in answered {
+        for (asked_by, reply) in responded {
             match asked_by {
                 TransactionCaller::Join(join) => self.joined(join, Some(reply), env),
                 TransactionCaller::Connection(connection, correlation) => {
@@ -159,14 +159,14 @@ impl BrokerProcess {
     }
 
     /// Handles the outcome of a request to the controller for a producer id.
-    pub(super) fn producer_id_given(&mut self, id: u64, answer: Result<ControllerReply, AskFailure>) {
+    pub(super) fn producer_id_given(&mut self, id: u64, response: Result<ControllerReply, AskFailure>) {
         let Some(call) = self.transactions.producer_ids.remove(&id) else { return };
         let Call::ProducerId(transactional_id) = call.call().clone() else { return };
-        let given = match answer {
+        let given = match response {
             Ok(ControllerReply::AllocateProducerIds(Ok(block))) => Ok(ProducerId(block.first_producer_id)),
             Ok(_) | Err(_) => Err(ErrorCode::CoordinatorNotAvailable),
         };
-        self.transactions.coordinator.answered(call, CallResult::ProducerId(transactional_id, given));
+        self.transactions.coordinator.responded(call, CallResult::ProducerId(transactional_id, given));
     }
 
     pub(super) fn load_transactions(&mut self) {

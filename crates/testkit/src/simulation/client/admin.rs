@@ -23,7 +23,7 @@ use crate::simulation::scenario::Scenario;
 use crate::simulation::scenario::topics::{Tiering, TopicPlan};
 
 const TIMEOUT: Duration = Duration::from_millis(6000);
-const PARTITIONS_MAX: usize = 5;
+const MAX_PARTITIONS: usize = 5;
 /// The replication factor.
 const REPLICAS: usize = 3;
 /// Kafka's codes for the types of config resources.
@@ -103,7 +103,7 @@ impl Admin {
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) {
         match self.connections.end_event(connection, what) {
-            ConnectionOutcome::Answer { correlation, response } => {
+            ConnectionOutcome::Reply { correlation, response } => {
                 if let ClientResponse::Administered(result) = response {
                     context.env.trace.say(context.env.now(), || format!("admin {}: {result:?}", self.id));
                 }
@@ -160,7 +160,7 @@ impl Admin {
         let known = self.connections.topics().find(|(known, _, _)| **known == name).map(|(_, _, count)| count)?;
         match context.env.between(0, 6) {
             0 => Some(delete(&name)),
-            1 if known < PARTITIONS_MAX => {
+            1 if known < MAX_PARTITIONS => {
                 let topic = CreatePartitionsTopic { name: name.into(), count: known as i32 + 1, assignments: None };
                 let request = CreatePartitionsRequest { topics: vec![topic], ..Default::default() };
                 Some(forwarded(3, KafkaRequest::CreatePartitions(request)))

@@ -72,7 +72,7 @@ impl CommittedConsumer {
         match self.connections.end_event(connection, what) {
             ConnectionOutcome::Nothing | ConnectionOutcome::GoOn => {}
             ConnectionOutcome::Lost(lost) => self.asked.retain(|correlation, _| !lost.contains(correlation)),
-            ConnectionOutcome::Answer { correlation, response } => {
+            ConnectionOutcome::Reply { correlation, response } => {
                 let Some(at) = self.asked.remove(&correlation) else { return Ok(()) };
                 match response {
                     ClientResponse::Fetched(Ok(data)) => self.read(at, &data, context)?,

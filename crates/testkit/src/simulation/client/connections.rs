@@ -30,7 +30,7 @@ pub(super) enum ConnectionOutcome {
     Nothing,
     /// A connection is ready or the metadata is new, so the client can try again.
     GoOn,
-    Answer {
+    Reply {
         correlation: u64,
         response: ClientResponse,
     },
@@ -77,9 +77,9 @@ impl ClientConnections {
     ) -> Option<u64> {
         let connection = self.connected(broker, env)?;
         let correlation = env.next_number();
-        let expects_answer = !matches!(request, ClientRequest::Produce { acks: raftsman_replica::Acks::None, .. });
+        let expects_response = !matches!(request, ClientRequest::Produce { acks: raftsman_replica::Acks::None, .. });
         env.send(connection, self.end(), Frame::Request { correlation, request });
-        if expects_answer {
+        if expects_response {
             self.asked.insert(correlation, broker);
             let what = ClientTimer::GivenUp(connection, correlation);
             env.after(timeout, Event::Client { client: self.me, what });
@@ -128,7 +128,7 @@ impl ClientConnections {
                     self.take_view(*view);
                     return ConnectionOutcome::GoOn;
                 }
-                ConnectionOutcome::Answer { correlation, response }
+                ConnectionOutcome::Reply { correlation, response }
             }
             EndEvent::Frame(_) => ConnectionOutcome::Nothing,
         }

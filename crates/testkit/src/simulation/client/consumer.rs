@@ -85,7 +85,7 @@ impl Consumer {
             ConnectionOutcome::Nothing => {}
             ConnectionOutcome::GoOn => self.fetch(context),
             ConnectionOutcome::Lost(lost) => self.lost(&lost),
-            ConnectionOutcome::Answer { correlation, response } => {
+            ConnectionOutcome::Reply { correlation, response } => {
                 let Some(at) = self.asked.remove(&correlation) else { return Ok(()) };
                 let result = match response {
                     ClientResponse::Fetched(result) => result,

@@ -48,7 +48,7 @@ impl Deleter {
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) {
         match self.connections.end_event(connection, what) {
-            ConnectionOutcome::Answer { correlation, response } => {
+            ConnectionOutcome::Reply { correlation, response } => {
                 if let ClientResponse::RecordsDeleted(result) = response {
                     context.env.trace.say(context.env.now(), || format!("deleter {}: {result:?}", self.id));
                 }

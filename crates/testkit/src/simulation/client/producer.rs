@@ -16,8 +16,8 @@ use crate::simulation::environment::time::SimTime;
 use crate::simulation::history::RecordOutcome;
 use crate::simulation::invariants::{Checked, Observer, Violation, is_leaderless_for_good};
 
-const QUEUE_MAX: usize = 10;
-const RECORDS_MAX: u64 = 4;
+const MAX_QUEUE: usize = 10;
+const MAX_RECORDS: u64 = 4;
 const KEYS: u64 = 5;
 /// With keys, one in this many records is a tombstone.
 const TOMBSTONE_EACH: u64 = 7;
@@ -97,16 +97,16 @@ impl Producer {
     /// controller.
     pub fn can_write(&self, observer: &Observer) -> bool {
         let is_known = self.producer_id.is_some() || !self.setup.idempotent;
-        is_known && self.setup.acks != Acks::None && !self.waits_in_vain(observer)
+        is_known && self.setup.acks != Acks::None && !self.times_out(observer)
     }
 
     /// Whether every batch is answered, or can never be.
     pub fn is_done(&self, observer: &Observer) -> bool {
-        self.queue.is_empty() || self.waits_in_vain(observer)
+        self.queue.is_empty() || self.times_out(observer)
     }
 
     /// Whether its topic is deleted, or its partition can never have a leader again.
-    fn waits_in_vain(&self, observer: &Observer) -> bool {
+    fn times_out(&self, observer: &Observer) -> bool {
         let image = observer.image();
         let topic = image.topics.values().find(|topic| topic.name == self.setup.topic);
         topic
@@ -143,17 +143,17 @@ impl Producer {
                 self.lost(&lost);
                 Ok(())
             }
-            ConnectionOutcome::Answer { correlation, response } => self.answered(correlation, response, context),
+            ConnectionOutcome::Reply { correlation, response } => self.responded(correlation, response, context),
         };
         self.send(context);
         checked
     }
 
     fn make_batch(&mut self, context: &mut ClientContext<'_>) {
-        if self.queue.len() >= QUEUE_MAX {
+        if self.queue.len() >= MAX_QUEUE {
             return;
         }
-        let count = 1 + context.env.between(0, RECORDS_MAX);
+        let count = 1 + context.env.between(0, MAX_RECORDS);
         let expires = context.env.now() + self.setup.delivery_timeout;
         let (number, sequence, first_value) = (self.next_number, self.next_sequence, self.next_value);
         self.next_number += 1;
@@ -175,7 +175,7 @@ impl Producer {
     /// unknown. Once the faults are over nothing expires, because every batch has to be answered.
     fn expire(&mut self, context: &mut ClientContext<'_>) {
         let now = context.env.now();
-        if context.faults_over && !self.waits_in_vain(context.observer) {
+        if context.faults_over && !self.times_out(context.observer) {
             return;
         }
         if self.queue.front().is_some_and(|batch| now >= batch.expires) {
@@ -310,7 +310,7 @@ impl Producer {
         }
     }
 
-    fn answered(&mut self, correlation: u64, response: ClientResponse, context: &mut ClientContext<'_>) -> Checked {
+    fn responded(&mut self, correlation: u64, response: ClientResponse, context: &mut ClientContext<'_>) -> Checked {
         if self.asked_for_id == Some(correlation) {
             self.asked_for_id = None;
             if let ClientResponse::ProducerId(Ok(id)) = response {
@@ -337,11 +337,11 @@ impl Producer {
                 }
                 Ok(())
             }
-            Err(error) => self.refused(index, error, context),
+            Err(error) => self.rejected(index, error, context),
         }
     }
 
-    fn refused(&mut self, index: usize, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
+    fn rejected(&mut self, index: usize, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
         self.queue[index].in_flight = None;
         match error {
             ErrorCode::OutOfOrderSequenceNumber | ErrorCode::UnknownProducerId => {

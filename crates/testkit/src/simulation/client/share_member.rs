@@ -10,7 +10,8 @@ use raftsman_types::{Offset, TopicIdPartition};
 use super::ClientContext;
 use super::connections::{ClientConnections, ConnectionOutcome};
 use crate::simulation::environment::event::{
-    ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, ShareAnswer, SharePortion, ShareRequest,
+    ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, SharePortion, ShareRequest,
+    ShareResponse,
 };
 use crate::simulation::environment::time::SimTime;
 use crate::simulation::invariants::{Checked, Violation, known_by};
@@ -178,11 +179,11 @@ impl ShareMember {
                 self.lost(&lost);
                 Ok(())
             }
-            ConnectionOutcome::Answer { correlation, response } => {
+            ConnectionOutcome::Reply { correlation, response } => {
                 let of_it = |(_, session): &(&i32, &LeaderSession)| session.asked == Some(correlation);
                 let Some(broker) = self.sessions.iter().find(of_it).map(|(broker, _)| *broker) else { return Ok(()) };
                 match response {
-                    ClientResponse::Share(Ok(answer)) => self.answered(broker, answer, context),
+                    ClientResponse::Share(Ok(reply)) => self.responded(broker, reply, context),
                     _ => {
                         self.sessions.remove(&broker);
                         self.connections.refresh(context.env);
@@ -193,14 +194,14 @@ impl ShareMember {
         }
     }
 
-    fn answered(&mut self, broker: i32, answer: ShareAnswer, context: &mut ClientContext<'_>) -> Checked {
+    fn responded(&mut self, broker: i32, response: ShareResponse, context: &mut ClientContext<'_>) -> Checked {
         let Some(session) = self.sessions.get_mut(&broker) else { return Ok(()) };
         (session.asked, session.epoch) = (None, session.epoch + 1);
-        let acknowledged = answer.acknowledged.iter().map(|(_, outcome)| outcome.is_err());
-        if acknowledged.chain(answer.portions.iter().map(|(_, portion)| portion.is_err())).any(|failed| failed) {
+        let acknowledged = response.acknowledged.iter().map(|(_, outcome)| outcome.is_err());
+        if acknowledged.chain(response.portions.iter().map(|(_, portion)| portion.is_err())).any(|failed| failed) {
             self.connections.refresh(context.env);
         }
-        for (at, portion) in answer.portions {
+        for (at, portion) in response.portions {
             let Ok(portion) = portion else { continue };
             has_records(at, &portion, context)?;
             for acquired in portion.acquired {

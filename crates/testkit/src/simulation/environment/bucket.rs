@@ -50,7 +50,7 @@ pub(crate) enum BucketOperation {
 
 /// The bytes of a `Get` or the keys of a `List`.
 #[derive(Debug, Default)]
-pub(crate) struct BucketAnswer {
+pub(crate) struct BucketResponse {
     pub bytes: Bytes,
     pub keys: Vec<String>,
 }
@@ -71,13 +71,13 @@ pub(crate) struct BucketRequest {
 pub(crate) struct BucketCaller {
     pub node: i32,
     pub life: u64,
-    pub reply: oneshot::Sender<Result<BucketAnswer, BucketError>>,
+    pub reply: oneshot::Sender<Result<BucketResponse, BucketError>>,
 }
 
 #[derive(Debug)]
 pub(crate) enum BucketEvent {
     TakesEffect(BucketRequest),
-    Answer(BucketCaller, Result<BucketAnswer, BucketError>),
+    Reply(BucketCaller, Result<BucketResponse, BucketError>),
     /// The bucket gets better or worse.
     Changes,
 }
@@ -101,11 +101,11 @@ impl BucketClient {
         unsent.into_iter().for_each(|request| env.send_to_bucket(request));
     }
 
-    async fn request(&self, operation: BucketOperation) -> Result<BucketAnswer, BucketError> {
-        let (reply, answer) = oneshot::channel();
+    async fn request(&self, operation: BucketOperation) -> Result<BucketResponse, BucketError> {
+        let (reply, response) = oneshot::channel();
         let caller = Some(BucketCaller { node: self.node, life: self.life, reply });
         self.unsent.lock().push(BucketRequest { operation, sent: self.clock.wall(), caller, is_late: false });
-        answer.await.expect("every request is answered")
+        response.await.expect("every request is answered")
     }
 }
 
@@ -122,24 +122,24 @@ impl Bucket for BucketClient {
         Box::pin(async move { self.request(BucketOperation::Delete(keys)).await.map(drop) })
     }
 
-    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
-        Box::pin(async move { Ok(self.request(BucketOperation::List(folder.to_owned())).await?.keys) })
+    fn list<'a>(&'a self, prefix: &'a str) -> BucketFuture<'a, Vec<String>> {
+        Box::pin(async move { Ok(self.request(BucketOperation::List(prefix.to_owned())).await?.keys) })
     }
 }
 
 impl SimBucket {
-    pub fn apply(&mut self, operation: BucketOperation) -> Result<BucketAnswer, BucketError> {
-        let mut answer = BucketAnswer::default();
+    pub fn apply(&mut self, operation: BucketOperation) -> Result<BucketResponse, BucketError> {
+        let mut response = BucketResponse::default();
         match operation {
             BucketOperation::Put(key, parts) => at_once(self.objects.put(&key, parts))?,
             BucketOperation::Get(key, range) => {
                 self.blocks_read += u64::from(range.is_some());
-                answer.bytes = at_once(self.objects.get(&key, range))?;
+                response.bytes = at_once(self.objects.get(&key, range))?;
             }
             BucketOperation::Delete(keys) => at_once(self.objects.delete(keys))?,
-            BucketOperation::List(folder) => answer.keys = at_once(self.objects.list(&folder))?,
+            BucketOperation::List(prefix) => response.keys = at_once(self.objects.list(&prefix))?,
         }
-        Ok(answer)
+        Ok(response)
     }
 }
 
@@ -156,7 +156,7 @@ impl Environment {
         if let Some(caller) = request.caller.take_if(|_| fails) {
             let fails_in = arrives_in + if health == BucketHealth::Down { DEADLINE } else { self.bucket_latency() };
             let failure = BucketError::Failed("the simulated bucket fails".to_owned());
-            self.after(fails_in, Event::Bucket(BucketEvent::Answer(caller, Err(failure))));
+            self.after(fails_in, Event::Bucket(BucketEvent::Reply(caller, Err(failure))));
             match self.between(0, 3) {
                 0 => return,
                 1 => (request.is_late, arrives_in) = (true, fails_in + self.millis(1, 3000)),

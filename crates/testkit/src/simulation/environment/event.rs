@@ -85,7 +85,7 @@ pub(crate) enum EndEvent {
     Connected,
     /// The dial failed. The flag tells a refusal by the target from a timeout.
     NotConnected {
-        refused: bool,
+        rejected: bool,
     },
     Frame(Frame),
     Closed,
@@ -137,7 +137,7 @@ pub(crate) enum NodeTimer {
     /// Retries a request to verify or add a transaction's partition.
     JoinAgain(u64),
     /// The bucket has answered a request.
-    BucketAnswered,
+    BucketResponded,
     /// The pause after a refused change of remote logs is over.
     CommitAgain,
 }
@@ -174,7 +174,7 @@ pub(crate) enum Frame {
     PeerReport {
         unreachable: BrokerId,
     },
-    Answer(Result<Reply, NotDecided>),
+    Reply(Result<Reply, NotDecided>),
     Request {
         correlation: u64,
         request: ClientRequest,
@@ -256,7 +256,7 @@ pub(crate) enum ClientResponse {
     Transaction(Box<transactions::Reply>),
     /// The outcome for each partition.
     TxnMarkersWritten(Vec<(Partition, ErrorCode)>),
-    Share(Result<ShareAnswer, ErrorCode>),
+    Share(Result<ShareResponse, ErrorCode>),
     ShareState(share_state::Reply),
     Administered(Result<Reply, ErrorCode>),
 }
@@ -287,7 +287,7 @@ pub(crate) struct ShareRequest {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct ShareAnswer {
+pub(crate) struct ShareResponse {
     pub acknowledged: Vec<(TopicIdPartition, Result<(), ErrorCode>)>,
     pub portions: Vec<(TopicIdPartition, Result<SharePortion, ErrorCode>)>,
 }

@@ -89,13 +89,13 @@ impl Environment {
         let cut = is_blocked(blocked, from, to) || is_blocked(blocked, to, from) || network.cuts.stop_dial(from, to);
         let (what, wait) = if cut || network.powered_off.contains(&to.host()) {
             let wait = (connection.dialled_at + CONNECT_TIMEOUT) - now;
-            (EndEvent::NotConnected { refused: false }, wait)
+            (EndEvent::NotConnected { rejected: false }, wait)
         } else if let Some(life) = network.listening.get(&to) {
             connection.ends[1].life = *life;
             connection.stands = true;
             (EndEvent::Connected, delay)
         } else {
-            (EndEvent::NotConnected { refused: true }, delay)
+            (EndEvent::NotConnected { rejected: true }, delay)
         };
         if matches!(what, EndEvent::NotConnected { .. }) {
             network.connections.remove(&id);

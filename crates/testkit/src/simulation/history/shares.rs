@@ -8,7 +8,7 @@ use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
 use crate::simulation::invariants::{Checked, Observer, Violation};
 
 /// How often a record is delivered to a share group before it is given up.
-pub(crate) const DELIVERIES_MAX: i16 = 4;
+pub(crate) const MAX_DELIVERIES: i16 = 4;
 
 /// Identifies one leader's state machine for a share group and a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub(crate) enum ShareEvent {
     /// The member holds the records until `until`.
     Acquired { by: ShareLeader, member: Str, records: Vec<Acquired>, now: MonotonicTime, until: MonotonicTime },
     /// The member's acknowledgements were applied. It holds renewed records until `until`.
-    Said { by: ShareLeader, member: Str, batches: Vec<AcknowledgedBatch>, until: MonotonicTime },
+    Message { by: ShareLeader, member: Str, batches: Vec<AcknowledgedBatch>, until: MonotonicTime },
     /// The member was told that its acknowledgements are stored.
     Told { by: ShareLeader, batches: Vec<AcknowledgedBatch> },
     /// All of the member's records were released.
@@ -79,7 +79,7 @@ impl ShareHistory {
                     self.acquired(&by, &member, offset, (now, until))?;
                 }
             }
-            ShareEvent::Said { by, member, batches, until } => {
+            ShareEvent::Message { by, member, batches, until } => {
                 let held = self.held.entry(by.number).or_default();
                 let records = self.records.entry((by.group, by.at)).or_default();
                 for (offset, kind) in batches.iter().flat_map(each) {
@@ -164,7 +164,7 @@ impl ShareHistory {
             let fates = self.records.get(&(group.clone(), at));
             for offset in observer.truth.partition(at).values.keys() {
                 let status = fates.and_then(|fates| fates.get(offset)).cloned().unwrap_or_default();
-                if !status.is_decided && status.deliveries < DELIVERIES_MAX {
+                if !status.is_decided && status.deliveries < MAX_DELIVERIES {
                     let what = format!("{offset} of {at} for {group}: {status:?}");
                     return Err(Violation::new("no record is lost to a share group", what));
                 }

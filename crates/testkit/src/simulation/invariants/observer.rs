@@ -242,8 +242,8 @@ impl Observer {
         for at in present {
             let Some(now) = replicas.inspect(at) else { continue };
             if let Some(LeaderInspection { leader_epoch, .. }) = now.leader {
-                let answers = || replicas.manager().offset_for_leader_epoch(at, None, leader_epoch).is_ok();
-                self.one_leader.check((node, at), leader_epoch, time, answers)?;
+                let responds = || replicas.manager().offset_for_leader_epoch(at, None, leader_epoch).is_ok();
+                self.one_leader.check((node, at), leader_epoch, time, responds)?;
             }
             let before = self.replicas.get(&(node, at));
             if before.is_some_and(|seen| seen.inspection == now) {

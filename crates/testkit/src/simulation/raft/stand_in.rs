@@ -18,7 +18,7 @@ use super::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 const HEARTBEAT: Duration = Duration::from_millis(100);
 /// Votes are refused for this long after the last message from the leader, like openraft's lease.
 const ELECTION_MIN_MS: u64 = 250;
-const ELECTION_MAX_MS: u64 = 400;
+const MAX_ELECTION_MS: u64 = 400;
 /// A leader that no majority has answered for this long reports that it no longer leads.
 const QUORUM_SILENCE: Duration = Duration::from_millis(800);
 const PROPOSAL_TIMEOUT: Duration = Duration::from_millis(2000);
@@ -102,8 +102,8 @@ impl StandInRaft {
     }
 
     fn await_leader(&mut self, now: MonotonicTime) {
-        let patience = self.rng.random_range(ELECTION_MIN_MS..ELECTION_MAX_MS);
-        self.deadline = now + Duration::from_millis(patience);
+        let max_wait = self.rng.random_range(ELECTION_MIN_MS..MAX_ELECTION_MS);
+        self.deadline = now + Duration::from_millis(max_wait);
     }
 
     fn majority(&self) -> usize {

@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_scenario_is_refused_by_name() {
+    fn what_is_no_scenario_is_rejected_by_name() {
         for (text, named) in [
             ("brokers=3", "seed="),
             ("seed=x", "seed=x"),

@@ -41,20 +41,20 @@ impl World {
                     other => format!("bucket: {other:?}"),
                 });
                 let checked = self.observer.bucket_asked(&request);
-                let answer = self.env.bucket.apply(request.operation);
+                let response = self.env.bucket.apply(request.operation);
                 if let Some(caller) = request.caller {
                     let wait = self.env.bucket_latency();
-                    self.env.after(wait, Event::Bucket(BucketEvent::Answer(caller, answer)));
+                    self.env.after(wait, Event::Bucket(BucketEvent::Reply(caller, response)));
                 }
                 checked
             }
-            BucketEvent::Answer(caller, answer) => {
-                let listed = answer.as_ref().map(|answer| answer.keys.clone()).unwrap_or_default();
+            BucketEvent::Reply(caller, response) => {
+                let listed = response.as_ref().map(|response| response.keys.clone()).unwrap_or_default();
                 // Nothing receives the answer if the process has ended.
-                if caller.reply.send(answer).is_ok() && !listed.is_empty() {
+                if caller.reply.send(response).is_ok() && !listed.is_empty() {
                     self.observer.bucket_listed(caller.node, &listed);
                 }
-                self.timer(caller.node, caller.life, NodeTimer::BucketAnswered)
+                self.timer(caller.node, caller.life, NodeTimer::BucketResponded)
             }
             BucketEvent::Changes => {
                 if !self.faults_over {

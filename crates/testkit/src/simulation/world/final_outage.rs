@@ -11,7 +11,7 @@ use crate::simulation::invariants::{Checked, Violation};
 const LASTS: Duration = Duration::from_millis(3600);
 /// Each producer must get an acknowledgement at least this often, even if its connections broke
 /// before.
-const ANSWERED_WITHIN: Duration = Duration::from_millis(1000);
+const MAX_RESPONSE_TIME: Duration = Duration::from_millis(1000);
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum FinalOutage {
@@ -46,7 +46,7 @@ impl World {
         let FinalOutage::Runs { until, lives } = self.final_outage else { return Ok(false) };
         let now = self.env.now();
         if now < until {
-            if now + ANSWERED_WITHIN < until && self.env.one_in(3) {
+            if now + MAX_RESPONSE_TIME < until && self.env.one_in(3) {
                 self.break_some_connections();
             }
             return Ok(true);
@@ -55,7 +55,7 @@ impl World {
         // A late fault excuses the cluster: a restarted broker cannot register, and a failed disk
         // stalls its broker's partitions.
         let is_well = self.lives() == lives && self.failing_disks.iter().all(|(id, life)| self.life(*id) != *life);
-        let checked = if is_well { self.everyone_was_answered(until) } else { Ok(()) };
+        let checked = if is_well { self.all_have_responses(until) } else { Ok(()) };
         self.resume_controllers();
         checked.map(|()| true)
     }
@@ -64,10 +64,10 @@ impl World {
         self.nodes.values().map(|node| node.life).sum()
     }
 
-    fn everyone_was_answered(&self, until: SimTime) -> Checked {
+    fn all_have_responses(&self, until: SimTime) -> Checked {
         for (id, client) in &self.clients {
             let Client::Producer(producer) = client else { continue };
-            let is_recent = |acked: SimTime| until - acked <= ANSWERED_WITHIN;
+            let is_recent = |acked: SimTime| until - acked <= MAX_RESPONSE_TIME;
             if producer.can_write(&self.observer) && !producer.last_acked().is_some_and(is_recent) {
                 let what = format!("producer {id} waits at {until:?}: {}", client.describe());
                 return Err(Violation::new("without controllers records are taken", what));

@@ -35,7 +35,7 @@ use super::scenario::Scenario;
 use super::scenario::topics::{Cleanup, Tiering, TopicPlan};
 
 /// How long the cluster may take to settle after the last fault.
-const SETTLE_MAX: Duration = Duration::from_secs(60);
+const MAX_SETTLE: Duration = Duration::from_secs(60);
 /// The interval between checks of whether it has settled.
 const SETTLE_CHECK: Duration = Duration::from_millis(250);
 
@@ -251,7 +251,7 @@ impl World {
     /// The first rule that is broken.
     pub fn run(&mut self) -> Checked {
         let stormy_until = SimTime::default() + self.scenario.stormy;
-        let mut calm_until = stormy_until + SETTLE_MAX;
+        let mut calm_until = stormy_until + MAX_SETTLE;
         let mut rest_check = stormy_until;
         while let Some(event) = self.env.next() {
             let now = self.env.now();
@@ -261,7 +261,7 @@ impl World {
             if self.faults_over && now >= rest_check {
                 rest_check = now + SETTLE_CHECK;
                 if self.check_final_outage()? || self.unsettled().is_none() && self.begin_final_outage() {
-                    calm_until = now + SETTLE_MAX;
+                    calm_until = now + MAX_SETTLE;
                 } else if self.unsettled().is_none() {
                     return self.judge();
                 } else if now >= calm_until {

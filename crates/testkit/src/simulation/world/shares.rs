@@ -8,12 +8,12 @@ use raftsman_protocol::Str;
 
 use super::World;
 use crate::simulation::client::{Client, ShareMember, ShareMemberSetup};
-use crate::simulation::history::shares::DELIVERIES_MAX;
+use crate::simulation::history::shares::MAX_DELIVERIES;
 use crate::simulation::invariants::SHARE_STATE_TOPIC;
 use crate::simulation::scenario::topics::{Cleanup, TopicPlan};
 
 /// Members of one group.
-const MEMBERS_MAX: u64 = 3;
+const MAX_MEMBERS: u64 = 3;
 
 impl World {
     /// One topic for each share group, and the share coordinator's. Empty without share groups.
@@ -44,11 +44,11 @@ impl World {
             self.add_producer_of(next, topic);
             let limits = Limits {
                 lock: self.env.millis(200, 1500),
-                deliveries: DELIVERIES_MAX,
+                deliveries: MAX_DELIVERIES,
                 records: self.env.between(10, 100) as i64,
                 keeps_dead_letters: false,
             };
-            for _ in 0..self.env.between(1, MEMBERS_MAX + 1) {
+            for _ in 0..self.env.between(1, MAX_MEMBERS + 1) {
                 next += 1;
                 let lock_ms = Duration::as_millis(&limits.lock) as u64;
                 let setup = ShareMemberSetup {

@@ -11,7 +11,7 @@ use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequest
 use raftsman_protocol::{Message, Reader, Str, Writer};
 use raftsman_types::ErrorCode;
 
-use super::{Membership, PARTITIONS, PATIENCE, check, exchange, exchange_within, session_ms};
+use super::{Membership, PARTITIONS, WAIT_TIMEOUT, check, exchange, exchange_within, session_ms};
 use crate::chaos::workload::hazards::SESSION;
 use crate::chaos::workload::{GROUP, TOPIC};
 
@@ -49,11 +49,11 @@ async fn join(membership: &Membership, coordinator: &Connection) -> Result<Membe
         reason: None,
     };
     // The answer comes when all members have joined, or their time is up.
-    let patience = SESSION + PATIENCE;
-    let mut joined = exchange_within(coordinator, &request, JOIN_GROUP_VERSION, patience).await?;
+    let max_wait = SESSION + WAIT_TIMEOUT;
+    let mut joined = exchange_within(coordinator, &request, JOIN_GROUP_VERSION, max_wait).await?;
     if ErrorCode::from_code(joined.error_code) == ErrorCode::MemberIdRequired {
         request.member_id = joined.member_id;
-        joined = exchange_within(coordinator, &request, JOIN_GROUP_VERSION, patience).await?;
+        joined = exchange_within(coordinator, &request, JOIN_GROUP_VERSION, max_wait).await?;
     }
     check(joined.error_code)?;
     let is_leader = joined.leader == joined.member_id && !joined.skip_assignment;
@@ -66,7 +66,7 @@ async fn join(membership: &Membership, coordinator: &Connection) -> Result<Membe
         assignments: if is_leader { assign(&joined)? } else { Vec::new() },
         ..SyncGroupRequest::default()
     };
-    let synced = exchange_within(coordinator, &request, SYNC_GROUP_VERSION, patience).await?;
+    let synced = exchange_within(coordinator, &request, SYNC_GROUP_VERSION, max_wait).await?;
     check(synced.error_code)?;
     let (member_id, epoch) = (joined.member_id.to_string(), joined.generation_id);
     Ok(Membership { member_id, epoch, partitions: partitions_in(synced.assignment)?, ..Membership::default() })

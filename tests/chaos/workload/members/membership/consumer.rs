@@ -20,11 +20,11 @@ pub async fn renew(membership: &Membership, coordinator: &Connection) -> Result<
         topic_partitions: Some(if owned.partitions.is_empty() { Vec::new() } else { vec![owned] }),
         ..ConsumerGroupHeartbeatRequest::default()
     };
-    let answer = exchange(coordinator, &request, VERSION).await?;
-    check(answer.error_code)?;
-    let mut next = Membership { epoch: answer.member_epoch, ..membership.clone() };
+    let response = exchange(coordinator, &request, VERSION).await?;
+    check(response.error_code)?;
+    let mut next = Membership { epoch: response.member_epoch, ..membership.clone() };
     // Without an assignment in the answer, the old one stays.
-    if let Some(assignment) = answer.assignment {
+    if let Some(assignment) = response.assignment {
         next.partitions.clear();
         for topic in assignment.topic_partitions {
             next.topic_id = topic.topic_id;

@@ -17,7 +17,7 @@ use crate::chaos::workload::hazards::SESSION;
 /// More than there are members, so that some members have two.
 pub const PARTITIONS: i32 = 24;
 /// How long a member waits for an answer.
-const PATIENCE: Duration = Duration::from_secs(3);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The kinds of members that own partitions. The first two can be in one group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,18 +97,18 @@ pub async fn exchange<R: Request>(
     request: &R,
     version: i16,
 ) -> Result<R::Response, ClientError> {
-    exchange_within(coordinator, request, version, PATIENCE).await
+    exchange_within(coordinator, request, version, WAIT_TIMEOUT).await
 }
 
 async fn exchange_within<R: Request>(
     coordinator: &Connection,
     request: &R,
     version: i16,
-    patience: Duration,
+    max_wait: Duration,
 ) -> Result<R::Response, ClientError> {
-    let answer = coordinator.request_slow(request, version, patience * 2);
-    let timed_out = || ClientError::TimedOut { ms: patience.as_millis(), what: R::KEY.name().to_owned() };
-    tokio::time::timeout(patience, answer).await.unwrap_or_else(|_| Err(timed_out()))
+    let response = coordinator.request_slow(request, version, max_wait * 2);
+    let timed_out = || ClientError::TimedOut { ms: max_wait.as_millis(), what: R::KEY.name().to_owned() };
+    tokio::time::timeout(max_wait, response).await.unwrap_or_else(|_| Err(timed_out()))
 }
 
 /// Turns an error code into a `Result`.

@@ -28,11 +28,11 @@ pub async fn renew(membership: &Membership, coordinator: &Connection) -> Result<
         process_id: Some(Str::copy_from(&membership.member_id)),
         ..StreamsGroupHeartbeatRequest::default()
     };
-    let answer = exchange(coordinator, &request, VERSION).await?;
-    check(answer.error_code)?;
-    let mut next = Membership { epoch: answer.member_epoch, ..membership.clone() };
+    let response = exchange(coordinator, &request, VERSION).await?;
+    check(response.error_code)?;
+    let mut next = Membership { epoch: response.member_epoch, ..membership.clone() };
     // Without tasks in the answer, the old ones stay.
-    if let Some(tasks) = answer.active_tasks {
+    if let Some(tasks) = response.active_tasks {
         next.partitions = tasks.into_iter().flat_map(|tasks| tasks.partitions).collect();
     }
     Ok(next)

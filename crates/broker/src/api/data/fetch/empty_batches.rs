@@ -8,7 +8,7 @@ use raftsman_replica::{FetchError, FetchRead, Fetched, ReplicaManager};
 use raftsman_types::TopicIdPartition;
 
 /// The most reads for one partition of a request that look for a batch with records.
-const READS_MAX: usize = 256;
+const MAX_READS: usize = 256;
 
 /// Reads batches that have records. If only empty ones are left to read, returns the last of them,
 /// so that the consumer's position reaches the end.
@@ -23,7 +23,7 @@ pub(super) async fn fetch_records(
         reads += 1;
         let last_empty = remove_empty(&mut fetched.chunks);
         let Some(last_empty) = last_empty.filter(|_| fetched.chunks.is_empty()) else { return Ok(fetched) };
-        if fetched.next_offset >= fetched.end_for(read.isolation) || reads == READS_MAX {
+        if fetched.next_offset >= fetched.end_for(read.isolation) || reads == MAX_READS {
             fetched.chunks.push(last_empty);
             return Ok(fetched);
         }

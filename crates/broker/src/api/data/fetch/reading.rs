@@ -44,9 +44,15 @@ pub(super) struct FetchParameters<'a> {
 }
 
 impl<'a> FetchParameters<'a> {
-    /// `room` is the number of bytes that the client's quota has left.
-    pub fn new(ctx: &Context, request: &FetchRequest, rack: &'a str, version: i16, room: usize) -> FetchParameters<'a> {
-        let bytes_max = (request.max_bytes.max(0) as usize).min(ctx.state.config.fetch_max_bytes).min(room);
+    /// `space` is the number of bytes that the client's quota has left.
+    pub fn new(
+        ctx: &Context,
+        request: &FetchRequest,
+        rack: &'a str,
+        version: i16,
+        space: usize,
+    ) -> FetchParameters<'a> {
+        let bytes_max = (request.max_bytes.max(0) as usize).min(ctx.state.config.fetch_max_bytes).min(space);
         FetchParameters {
             version,
             rack,
@@ -97,7 +103,7 @@ pub(super) async fn read(
 ) -> PartitionReads {
     // Most requests are answered at once, and watching costs something for each partition.
     let mut reader =
-        Reader { ctx, terms, watches: is_kept, memory, answers: PartitionReads::new(), pass: Pass::default() };
+        Reader { ctx, terms, watches: is_kept, memory, responses: PartitionReads::new(), pass: Pass::default() };
     loop {
         for number in session.waiter.take_changed() {
             session.partitions.make_due(number);
@@ -115,7 +121,7 @@ pub(super) async fn read(
         let is_complete = pass.lacks_memory || (pass.has_remote_records && !pass.is_pending);
         let now = Instant::now();
         if is_enough || holds_up_others || is_complete || now >= terms.deadline {
-            return reader.answers;
+            return reader.responses;
         }
         if !reader.watches {
             // Another pass sees what was committed since the first.
@@ -134,7 +140,7 @@ struct Reader<'a> {
     terms: FetchParameters<'a>,
     watches: bool,
     memory: &'a mut Reservation,
-    answers: PartitionReads,
+    responses: PartitionReads,
     pass: Pass,
 }
 
@@ -145,7 +151,7 @@ impl Reader<'_> {
         let Reader { ctx, terms, .. } = *self;
         self.pass = Pass { bytes: self.pass.bytes, ..Pass::default() };
         // A later pass has to check all answers of the one before.
-        let may_stop = terms.is_incremental && self.answers.is_empty();
+        let may_stop = terms.is_incremental && self.responses.is_empty();
         let (mut unfinished, mut is_full) = (Vec::new(), false);
         let mut bytes_at_last_pause = self.pass.bytes;
         while !is_full && let Some(number) = session.partitions.next_due() {
@@ -161,26 +167,26 @@ impl Reader<'_> {
             {
                 session.waiter.watch(&ctx.state.replicas, at, number);
             }
-            let earlier = self.answers.remove(&number);
-            let answer = self.read_partition(at, partition, earlier).await;
+            let earlier = self.responses.remove(&number);
+            let response = self.read_partition(at, partition, earlier).await;
             let pass = &mut self.pass;
-            if !(self.watches && answer.result.as_ref().is_ok_and(|it| is_at_end(partition, it, terms.isolation))) {
+            if !(self.watches && response.result.as_ref().is_ok_and(|it| is_at_end(partition, it, terms.isolation))) {
                 unfinished.push(number);
             }
-            match &answer.result {
+            match &response.result {
                 Ok(fetched) => {
                     let bytes = fetched.bytes();
                     let is_last = terms.bytes_max.saturating_sub(pass.bytes) <= limit_of(partition);
                     pass.bytes += bytes;
                     pass.has_remote_records |= fetched.is_remote && bytes > 0;
                     pass.is_pending |= fetched.is_pending;
-                    pass.is_urgent |= fetched.diverging.is_some() || answer.nearest.is_some();
-                    let is_enough = answer.is_full && is_last && pass.bytes >= terms.bytes_min;
+                    pass.is_urgent |= fetched.diverging.is_some() || response.nearest.is_some();
+                    let is_enough = response.is_full && is_last && pass.bytes >= terms.bytes_min;
                     is_full = may_stop && pass.bytes > 0 && (is_enough || pass.lacks_memory);
                 }
                 Err(_) => pass.is_urgent = true,
             }
-            self.answers.insert(number, answer);
+            self.responses.insert(number, response);
         }
         session.partitions.put_back(&unfinished);
     }
@@ -200,22 +206,22 @@ impl Reader<'_> {
         let earlier = earlier.and_then(|earlier| earlier.result.ok()).filter(|it| !it.chunks.is_empty());
         self.pass.bytes -= earlier.as_ref().map_or(0, Fetched::bytes);
         let mut earlier = earlier.filter(|_| is_continued);
-        let mut answer = PartitionRead { at: at.ok(), result: Ok(Fetched::default()), nearest, is_full: was_full };
+        let mut response = PartitionRead { at: at.ok(), result: Ok(Fetched::default()), nearest, is_full: was_full };
         let at = match at {
             Ok(at) => at,
-            Err(error) => return PartitionRead { result: Err(error), ..answer },
+            Err(error) => return PartitionRead { result: Err(error), ..response },
         };
-        answer.result = self.read_more(at, partition, earlier.as_ref(), &mut answer).await;
-        if answer.result.as_ref().is_ok_and(|more| more.log_start_offset > partition.fetch_offset)
+        response.result = self.read_more(at, partition, earlier.as_ref(), &mut response).await;
+        if response.result.as_ref().is_ok_and(|more| more.log_start_offset > partition.fetch_offset)
             && earlier.take().is_some()
         {
             // The records were deleted while the fetch waited.
-            answer.result = Err(ErrorCode::OffsetOutOfRange);
+            response.result = Err(ErrorCode::OffsetOutOfRange);
         }
-        if let (Some(earlier), Ok(more)) = (earlier, &mut answer.result) {
+        if let (Some(earlier), Ok(more)) = (earlier, &mut response.result) {
             prepend(earlier, more);
         }
-        answer
+        response
     }
 
     /// Reads the records after `earlier`, within the client's limits and the response budget.
@@ -224,17 +230,17 @@ impl Reader<'_> {
         at: TopicIdPartition,
         partition: &FetchPartition,
         earlier: Option<&Fetched>,
-        answer: &mut PartitionRead,
+        response: &mut PartitionRead,
     ) -> Result<Fetched, ErrorCode> {
         let Reader { ctx, terms, .. } = *self;
         down_conversion::check(ctx, at, terms.version)?;
-        let (kept, may_read) = (earlier.map_or(0, Fetched::bytes), answer.nearest.is_none() && !answer.is_full);
-        let room = terms.bytes_max.saturating_sub(self.pass.bytes + kept);
-        let wanted = if may_read { room.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
+        let (kept, may_read) = (earlier.map_or(0, Fetched::bytes), response.nearest.is_none() && !response.is_full);
+        let space = terms.bytes_max.saturating_sub(self.pass.bytes + kept);
+        let wanted = if may_read { space.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
         // A batch larger than every limit still has to be sent, or the consumer would be stuck
         // (KIP-74). In earlier versions this applies to each partition, because those consumers
         // do not rotate their partitions.
-        let is_first = self.pass.bytes == 0 || (terms.version < RESPONSE_LIMIT_FROM && room > 0);
+        let is_first = self.pass.bytes == 0 || (terms.version < RESPONSE_LIMIT_FROM && space > 0);
         let needs_one = may_read && kept == 0 && is_first;
         let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };
         let read = FetchRead {
@@ -261,7 +267,7 @@ impl Reader<'_> {
         let is_limited = has_more && !(fits && read.at_least_one && fetched.chunks.is_empty());
         let lacks_memory = !fits || allowed < wanted || (needs_one && allowed == 0);
         self.pass.lacks_memory |= is_limited && lacks_memory;
-        answer.is_full |= is_limited && may_read && !lacks_memory;
+        response.is_full |= is_limited && may_read && !lacks_memory;
         Ok(fetched)
     }
 }

@@ -16,24 +16,24 @@ const LEADER_HINTS_FROM: i16 = 12;
 const ENDPOINTS_FROM: i16 = 16;
 
 /// Builds the response and keeps the session for the client's next request.
-pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, answers: PartitionReads, version: i16) -> FetchResponse {
+pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, replies: PartitionReads, version: i16) -> FetchResponse {
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, version >= LEADER_HINTS_FROM);
     let (is_incremental, is_kept) = (fetch.is_incremental(), fetch.is_kept());
     let partitions = &mut fetch.session.partitions;
     if is_kept {
-        partitions.rotate(answers.len(), |number| {
-            let result = answers.get(&number).map(|answer| &answer.result);
+        partitions.rotate(replies.len(), |number| {
+            let result = replies.get(&number).map(|response| &response.result);
             matches!(result, Some(Ok(fetched)) if fetched.bytes() > 0)
         });
     }
     let mut responses: Vec<FetchableTopicResponse> = Vec::new();
     // Most fetches have one topic, so the first topic gets capacity for all partitions.
-    let mut capacity = answers.len();
-    for (number, answer) in answers {
-        let is_new = partitions.tell(number, &answer.result) || answer.nearest.is_some();
+    let mut capacity = replies.len();
+    for (number, response) in replies {
+        let is_new = partitions.tell(number, &response.result) || response.nearest.is_some();
         let Some(wanted) = partitions.get(number).filter(|_| is_new || !is_incremental) else { continue };
-        let data = partition_data(wanted.partition.partition, answer, &mut hints);
+        let data = partition_data(wanted.partition.partition, response, &mut hints);
         match responses.last_mut() {
             Some(last) if is_of(last, &wanted.topic) => last.partitions.push(data),
             _ => responses.push(of(&wanted.topic, data, std::mem::replace(&mut capacity, 1))),
@@ -48,16 +48,16 @@ pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, answers: PartitionRea
 }
 
 /// Answers every partition of a request with this error.
-pub(super) fn refuse_all(topics: Vec<FetchTopic>, error: ErrorCode) -> FetchResponse {
+pub(super) fn reject_all(topics: Vec<FetchTopic>, error: ErrorCode) -> FetchResponse {
     let responses = topics.into_iter().map(|topic| FetchableTopicResponse {
-        partitions: topic.partitions.iter().map(|asked| refused(asked.partition, error)).collect(),
+        partitions: topic.partitions.iter().map(|asked| rejected(asked.partition, error)).collect(),
         topic: topic.topic,
         topic_id: topic.topic_id,
     });
     FetchResponse { responses: responses.collect(), ..Default::default() }
 }
 
-fn refused(partition_index: i32, error: ErrorCode) -> PartitionData {
+fn rejected(partition_index: i32, error: ErrorCode) -> PartitionData {
     PartitionData {
         partition_index,
         error_code: error.code(),
@@ -91,8 +91,8 @@ fn aborted_transaction(aborted: raftsman_log::AbortedTransaction) -> AbortedTran
     AbortedTransaction { producer_id: aborted.producer_id.0, first_offset: aborted.first_offset }
 }
 
-fn partition_data(partition_index: i32, answer: PartitionRead, hints: &mut LeaderHints<'_>) -> PartitionData {
-    match answer.result {
+fn partition_data(partition_index: i32, response: PartitionRead, hints: &mut LeaderHints<'_>) -> PartitionData {
+    match response.result {
         Ok(fetched) => PartitionData {
             partition_index,
             high_watermark: fetched.high_watermark,
@@ -102,12 +102,12 @@ fn partition_data(partition_index: i32, answer: PartitionRead, hints: &mut Leade
                 EpochEndOffset { epoch: epoch.0, end_offset }
             }),
             aborted_transactions: fetched.aborted.map(|aborted| aborted.into_iter().map(aborted_transaction).collect()),
-            preferred_read_replica: answer.nearest.map_or(-1, |nearest| nearest.0),
+            preferred_read_replica: response.nearest.map_or(-1, |nearest| nearest.0),
             records: Some(Records::from(fetched.chunks)),
             ..Default::default()
         },
         Err(error) => {
-            let leader = match (error, answer.at) {
+            let leader = match (error, response.at) {
                 (ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch, Some(at)) => hints.leader_of(at),
                 _ => None,
             };
@@ -116,7 +116,7 @@ fn partition_data(partition_index: i32, answer: PartitionRead, hints: &mut Leade
                     leader_id: leader.0,
                     leader_epoch: epoch.0,
                 }),
-                ..refused(partition_index, error)
+                ..rejected(partition_index, error)
             }
         }
     }

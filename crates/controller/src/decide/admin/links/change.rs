@@ -7,14 +7,14 @@ use raftsman_protocol::messages::alter_link::{AlterLinkResponse, AlterNote, Alte
 use raftsman_types::{Caller, ErrorCode, TopicId};
 
 use crate::decide::admin::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::MAX_PARTITIONS_PER_REQUEST;
 
 /// Keeps a response within the size of a message between nodes.
-const NOTES_MAX: usize = 10_000;
+const MAX_NOTES: usize = 10_000;
 
 pub(super) fn invalid(message: impl Into<String>) -> RequestError {
-    refusal(ErrorCode::InvalidRequest, message)
+    rejection(ErrorCode::InvalidRequest, message)
 }
 
 /// A decision about one link that is being made.
@@ -24,14 +24,14 @@ pub(super) struct LinkChange<'a> {
     pub name: Arc<str>,
     pub link: Link,
     /// How many more partitions the request may create.
-    pub room: usize,
+    pub space: usize,
     response: AlterLinkResponse,
 }
 
 impl<'a> LinkChange<'a> {
     pub fn new(call: &'a Call<'a>, name: &str, link: Link) -> LinkChange<'a> {
         let (draft, response) = (Draft::new(call.context.image), AlterLinkResponse::default());
-        LinkChange { call, draft, name: name.into(), link, room: MAX_PARTITIONS_PER_REQUEST, response }
+        LinkChange { call, draft, name: name.into(), link, space: MAX_PARTITIONS_PER_REQUEST, response }
     }
 
     /// Epochs start at the metadata version, so that a name that is used again does not repeat them.
@@ -80,7 +80,7 @@ impl<'a> LinkChange<'a> {
     }
 
     pub fn note(&mut self, kind: NoteKind, subject: &str, message: String) {
-        if self.response.notes.len() < NOTES_MAX {
+        if self.response.notes.len() < MAX_NOTES {
             self.response.notes.push(AlterNote {
                 kind: kind.name().into(),
                 subject: Str::copy_from(subject),

@@ -12,12 +12,12 @@ use rand::{Rng, RngExt};
 
 use super::change::{LinkChange, invalid};
 use crate::decide::admin::call::Call;
-use crate::decide::context::{RequestError, refusal};
+use crate::decide::context::{RequestError, rejection};
 
-const LINKS_MAX: usize = 100;
+const MAX_LINKS: usize = 100;
 
 /// Enough for a bundle of CA certificates in PEM format.
-const SETTINGS_BYTES_MAX: usize = 1 << 20;
+const MAX_SETTINGS_BYTES: usize = 1 << 20;
 
 /// The link that `create` asks for. All settings are replaced together, so that stored credentials
 /// are never sent to another address.
@@ -30,7 +30,7 @@ pub(super) fn configure(
     let (image, name, source) = (call.context.image, &request.name, &*request.sync.source_cluster_id);
     if request.copies_quotas && !call.is_authorized(Operation::AlterConfigs, Resource::Cluster) {
         let message = "Copying quotas requires the AlterConfigs permission on the cluster.";
-        return Err(refusal(ErrorCode::ClusterAuthorizationFailed, message));
+        return Err(rejection(ErrorCode::ClusterAuthorizationFailed, message));
     }
     for (topic, _) in existing.iter().flat_map(|link| image.mirrors_of(link.id)) {
         authorize(call, Operation::Alter, &topic.name)?;
@@ -49,14 +49,14 @@ pub(super) fn configure(
         format!("{} has this cluster's ID, {source}: a cluster cannot be linked to itself.", request.bootstrap_servers)
     } else if let Some(other) = existing.map(|link| &*link.source_cluster_id).filter(|id| *id != source) {
         format!("The link {name} follows cluster {other}, not cluster {source}: choose another name.")
-    } else if existing.is_none() && image.links.len() >= LINKS_MAX {
-        format!("A cluster can have at most {LINKS_MAX} links: delete one first.")
+    } else if existing.is_none() && image.links.len() >= MAX_LINKS {
+        format!("A cluster can have at most {MAX_LINKS} links: delete one first.")
     } else if request.bytes_per_second < 0 {
         "The rate limit must not be negative.".to_owned()
     } else if request.copies_acls && !call.context.authorizer.is_configured() {
         "ACLs cannot be copied, because this cluster has no authorizer: set authorizer.class.name.".to_owned()
-    } else if texts.map(|text| text.len() + 8).sum::<usize>() > SETTINGS_BYTES_MAX {
-        format!("The settings of a link can have at most {SETTINGS_BYTES_MAX} bytes.")
+    } else if texts.map(|text| text.len() + 8).sum::<usize>() > MAX_SETTINGS_BYTES {
+        format!("The settings of a link can have at most {MAX_SETTINGS_BYTES} bytes.")
     } else {
         return Ok(Link {
             id: existing.map_or_else(|| Uuid::from_random(rng.random()), |link| link.id),
@@ -96,7 +96,7 @@ pub(super) fn authorize(call: &Call<'_>, operation: Operation, topic: &str) -> R
         return Ok(());
     }
     let message = format!("This change requires the {operation:?} permission on every topic that it affects.");
-    Err(refusal(ErrorCode::TopicAuthorizationFailed, message))
+    Err(rejection(ErrorCode::TopicAuthorizationFailed, message))
 }
 
 impl LinkChange<'_> {

@@ -9,7 +9,7 @@ use super::commands::authorize;
 use crate::decide::context::RequestError;
 
 /// The longest string of Kafka's protocol, in which DescribeLinks returns the pattern.
-const PATTERN_BYTES_MAX: usize = i16::MAX as usize;
+const MAX_PATTERN_BYTES: usize = i16::MAX as usize;
 
 impl LinkChange<'_> {
     pub fn exclude(&mut self, request: &AlterLinkRequest) -> Result<(), RequestError> {
@@ -44,8 +44,8 @@ fn add_names(pattern: &mut String, names: &[Str]) -> Result<(), RequestError> {
         names.iter().filter(|name| !present.matches(name)).map(|name| quoted(name)).collect();
     alternatives.extend((!pattern.is_empty()).then(|| pattern.clone()));
     *pattern = alternatives.join("|");
-    if pattern.len() > PATTERN_BYTES_MAX {
-        return Err(too_many(format!("the exclusion would exceed {PATTERN_BYTES_MAX} bytes")));
+    if pattern.len() > MAX_PATTERN_BYTES {
+        return Err(too_many(format!("the exclusion would exceed {MAX_PATTERN_BYTES} bytes")));
     }
     NamePattern::new(pattern).map(drop).map_err(too_many)
 }

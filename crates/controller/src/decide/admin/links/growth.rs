@@ -7,7 +7,7 @@ use raftsman_protocol::messages::alter_link::GrownTopic;
 use super::change::LinkChange;
 
 /// Bounds the link's record. Further topics are reported for as long as the source has them.
-const GROWN_TOPICS_MAX: usize = 2_000;
+const MAX_GROWN_TOPICS: usize = 2_000;
 
 impl LinkChange<'_> {
     /// Adds the reported topics, and removes those that this link copies again.
@@ -18,7 +18,7 @@ impl LinkChange<'_> {
         }
         let mut grown = self.link.grown_topics.clone();
         for topic in reported {
-            if grown.len() < GROWN_TOPICS_MAX {
+            if grown.len() < MAX_GROWN_TOPICS {
                 grown.entry(topic.name.to_string()).or_insert(topic.missing_offsets);
             }
         }

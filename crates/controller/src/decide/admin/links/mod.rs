@@ -19,7 +19,7 @@ use rand::Rng;
 
 use self::change::{LinkChange, invalid};
 use super::call::Call;
-use crate::decide::context::{Decision, RequestError, refusal};
+use crate::decide::context::{Decision, RequestError, rejection};
 
 pub(super) fn alter_link(
     call: &Call<'_>,
@@ -44,7 +44,7 @@ fn decide(
     let action = LinkAction::from_name(&request.action);
     let operation = if action == Some(LinkAction::Sync) { Operation::ClusterAction } else { Operation::Alter };
     if !call.is_authorized(operation, Resource::Cluster) {
-        return Err(refusal(ErrorCode::ClusterAuthorizationFailed, Resource::Cluster.refusal_message()));
+        return Err(rejection(ErrorCode::ClusterAuthorizationFailed, Resource::Cluster.rejection_message()));
     }
     features::check_links(image).map_err(invalid)?;
     let action = action.ok_or_else(|| invalid(format!("Unknown action {:?}.", request.action)))?;
@@ -54,7 +54,7 @@ fn decide(
         (LinkAction::Delete, None) => return Ok(Decision::unchanged(AlterLinkResponse::default())),
         (_, None) => {
             let message = format!("The cluster link {name} does not exist. `raftsman link list` shows all links.");
-            return Err(refusal(ErrorCode::ResourceNotFound, message));
+            return Err(rejection(ErrorCode::ResourceNotFound, message));
         }
     };
     let mut change = LinkChange::new(call, name, link);
@@ -62,7 +62,7 @@ fn decide(
         LinkAction::Sync
             if (sync.link_epoch, &*sync.source_cluster_id) != (change.link.epoch, &*change.link.source_cluster_id) =>
         {
-            return Err(refusal(ErrorCode::FencedLeaderEpoch, "The link has changed meanwhile."));
+            return Err(rejection(ErrorCode::FencedLeaderEpoch, "The link has changed meanwhile."));
         }
         LinkAction::Create | LinkAction::Sync => {
             change.store_link();

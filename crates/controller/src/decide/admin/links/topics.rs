@@ -15,7 +15,7 @@ use rand::Rng;
 
 use super::change::{LinkChange, invalid};
 use crate::decide::admin::{configs, create_partitions, create_topics};
-use crate::decide::context::{Draft, RequestError, refusal};
+use crate::decide::context::{Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{MAX_PARTITIONS_PER_REQUEST, create};
 use crate::decide::partitions::deleted;
 use crate::decide::partitions::reassignment::remaining;
@@ -40,7 +40,7 @@ impl LinkChange<'_> {
                     "{} created the link, and needs the Alter permission on this topic in this cluster.",
                     self.link.owner
                 );
-                Err(refusal(ErrorCode::TopicAuthorizationFailed, message))
+                Err(rejection(ErrorCode::TopicAuthorizationFailed, message))
             }
             (Some(topic), None) if is_returning(topic) => {
                 self.adopt(topic, source);
@@ -52,7 +52,7 @@ impl LinkChange<'_> {
                      source, run `raftsman link rewind {} --topic TOPIC`, or delete the topic.",
                     self.name
                 );
-                Err(refusal(ErrorCode::TopicAlreadyExists, message))
+                Err(rejection(ErrorCode::TopicAlreadyExists, message))
             }
             (None, None) => self.create(source, None, rng),
         };
@@ -139,7 +139,7 @@ impl LinkChange<'_> {
             replication_factor: replaced.and_then(|old| old.partition(0)).map_or(-1, |it| remaining(it).len() as i16),
             ..Default::default()
         };
-        let plan = create_topics::plan(context, without_old.image(), &wanted, &mut self.room, rng)?;
+        let plan = create_topics::plan(context, without_old.image(), &wanted, &mut self.space, rng)?;
         replaced.iter().for_each(|old| deleted::delete(context, &mut self.draft, old));
         let topic_id = create_topics::new_topic_id(self.draft.image(), rng);
         create_topics::add_topic(&mut self.draft, &(&source.name).into(), topic_id, settings);
@@ -165,7 +165,7 @@ impl LinkChange<'_> {
         if source.partitions > present {
             let count = source.partitions.min(present + MAX_PARTITIONS_PER_REQUEST as i32);
             let wanted = CreatePartitionsTopic { name: source.name.clone(), count, assignments: None };
-            let (_, added) = create_partitions::plan(self.draft.image(), &wanted, &mut self.room, rng)?;
+            let (_, added) = create_partitions::plan(self.draft.image(), &wanted, &mut self.space, rng)?;
             for (partition, replicas) in (present..).zip(added) {
                 create(&mut self.draft, topic.id, &topic.name, partition, replicas);
             }

@@ -21,11 +21,11 @@ pub(super) fn assign(members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) ->
     for position in order {
         let topics = &members[position].topics;
         open.entry(Rc::as_ptr(topics)).or_insert_with(|| topics.iter().copied().collect()).retain(|topic| {
-            let has_room = subscribers.get(topic).map_or(0, Vec::len) < count_of(topic);
-            if has_room {
+            let has_space = subscribers.get(topic).map_or(0, Vec::len) < count_of(topic);
+            if has_space {
                 subscribers.entry(*topic).or_default().push(position);
             }
-            has_room
+            has_space
         });
     }
     let mut given = vec![Partitions::new(); members.len()];

@@ -98,7 +98,7 @@ fn a_group_comes_back_with_all_its_members() {
 }
 
 #[test]
-fn retired_kinds_are_none_and_later_ones_are_errors_like_damage() {
+fn retired_kinds_are_none_and_later_ones_are_errors_like_corruption() {
     let of = |key: &'static [u8], value: Option<&'static [u8]>| {
         Record::decode(Bytes::from_static(key), value.map(Bytes::from_static))
     };

@@ -182,7 +182,7 @@ impl BrokerProcess {
         let change = kept.machine().changes();
         if noted.is_ok() {
             let until = now + limits.lock;
-            let news = ShareEvent::Said { by: origin, member: member.clone(), batches: batches.to_vec(), until };
+            let news = ShareEvent::Message { by: origin, member: member.clone(), batches: batches.to_vec(), until };
             self.shares.news.push(news);
         }
         self.store(number, env);

@@ -13,12 +13,12 @@ use self::leading::LedPartition;
 use super::BrokerProcess;
 use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{
-    ClientResponse, ConnectionId, Frame, ShareAnswer, SharePortion, ShareRequest,
+    ClientResponse, ConnectionId, Frame, SharePortion, ShareRequest, ShareResponse,
 };
 use crate::simulation::history::shares::ShareEvent;
 
 /// `group.share.max.share.sessions`
-const SESSIONS_MAX: usize = 1000;
+const MAX_SESSIONS: usize = 1000;
 
 /// The state of share groups in the partitions that this broker leads.
 pub(super) struct Shares {
@@ -58,7 +58,7 @@ type AppliedChange = Result<(u64, u64), ErrorCode>;
 impl Default for Shares {
     fn default() -> Shares {
         Shares {
-            sessions: Sessions::new(SESSIONS_MAX),
+            sessions: Sessions::new(MAX_SESSIONS),
             connections: BTreeMap::new(),
             led: BTreeMap::new(),
             current: BTreeMap::new(),
@@ -95,7 +95,7 @@ impl BrokerProcess {
             partitions.clone()
         };
         match self.shares.sessions.advance(&member, &Principal::anonymous(), request.epoch, request.limits, in_turn) {
-            Err(error) => self.answer_share(connection, correlation, Err(error), env),
+            Err(error) => self.respond_to_share(connection, correlation, Err(error), env),
             Ok((id, partitions)) => {
                 let sessions = self.shares.connections.entry(connection).or_default();
                 sessions.retain(|(known, _)| *known != member);
@@ -112,14 +112,14 @@ impl BrokerProcess {
         }
     }
 
-    fn answer_share(
+    fn respond_to_share(
         &self,
         connection: ConnectionId,
         correlation: u64,
-        answer: Result<ShareAnswer, ErrorCode>,
+        reply: Result<ShareResponse, ErrorCode>,
         env: &mut Environment,
     ) {
-        let response = ClientResponse::Share(answer);
+        let response = ClientResponse::Share(reply);
         env.send(connection, self.me(), Frame::Response { correlation, response });
     }
 
@@ -157,7 +157,7 @@ impl BrokerProcess {
             }
             match self.outcome(&pending) {
                 None => waiting.push(pending),
-                Some(answer) => self.answer_share(pending.connection, pending.correlation, Ok(answer), env),
+                Some(response) => self.respond_to_share(pending.connection, pending.correlation, Ok(response), env),
             }
         }
         self.shares.requests.append(&mut waiting);
@@ -207,7 +207,7 @@ impl BrokerProcess {
     }
 
     /// The answer, once everything is stored or refused.
-    fn outcome(&mut self, pending: &PendingRequest) -> Option<ShareAnswer> {
+    fn outcome(&mut self, pending: &PendingRequest) -> Option<ShareResponse> {
         let ShareRequestStage::Stores { noted, portions } = &pending.stage else { return None };
         let mut acknowledged = Vec::new();
         for (at, noted) in noted {
@@ -223,7 +223,7 @@ impl BrokerProcess {
                 self.shares.news.push(ShareEvent::Told { by: led.origin(), batches: batches.clone() });
             }
         }
-        Some(ShareAnswer { acknowledged, portions: portions.clone() })
+        Some(ShareResponse { acknowledged, portions: portions.clone() })
     }
 }
 

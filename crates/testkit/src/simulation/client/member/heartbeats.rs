@@ -57,13 +57,13 @@ impl Member {
 
     pub(super) fn told_partitions(
         &mut self,
-        answer: &ConsumerGroupHeartbeatResponse,
+        response: &ConsumerGroupHeartbeatResponse,
         context: &mut ClientContext<'_>,
     ) -> Checked {
         if matches!(self.stage, MemberStage::Away(_)) {
             return Ok(());
         }
-        match ErrorCode::from_code(answer.error_code) {
+        match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => {}
             ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch | ErrorCode::GroupIdNotFound => {
                 self.give_back();
@@ -81,10 +81,10 @@ impl Member {
             }
         }
         self.stage = MemberStage::Member;
-        self.generation = answer.member_epoch;
-        let interval = std::time::Duration::from_millis(u64::try_from(answer.heartbeat_interval_ms).unwrap_or(0));
+        self.generation = response.member_epoch;
+        let interval = std::time::Duration::from_millis(u64::try_from(response.heartbeat_interval_ms).unwrap_or(0));
         self.heartbeat_at = self.heartbeat_at.min(context.env.now() + interval);
-        let Some(assignment) = &answer.assignment else { return Ok(()) };
+        let Some(assignment) = &response.assignment else { return Ok(()) };
         let given: Vec<i32> = assignment.topic_partitions.iter().flat_map(|topic| topic.partitions.clone()).collect();
         let has_changed = self.owned.len() != given.len() || given.iter().any(|index| !self.owned.contains_key(index));
         if has_changed {

@@ -75,7 +75,7 @@ impl Member {
                 self.member_id = joined.member_id.detached();
                 Ok(())
             }
-            error => self.refused("join", error, context),
+            error => self.rejected("join", error, context),
         }
     }
 
@@ -123,13 +123,13 @@ impl Member {
                 self.rejoins = false;
                 context.history.groups.owns(&self.setup.group, self.generation, &self.member_id, &partitions)
             }
-            error => self.refused("sync", error, context),
+            error => self.rejected("sync", error, context),
         }
     }
 
     /// Handles a refused JoinGroup or SyncGroup. Retries, unless the error is one that this kind of
     /// member must never get.
-    fn refused(&mut self, what: &str, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
+    fn rejected(&mut self, what: &str, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
         self.back_off(context);
         match error {
             ErrorCode::UnknownMemberId => self.member_id = Str::default(),

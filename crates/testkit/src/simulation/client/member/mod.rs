@@ -60,7 +60,7 @@ pub(crate) struct Member {
     heartbeat_at: SimTime,
     commit_at: SimTime,
     /// After a failure, it sends the coordinator nothing until this time.
-    patient_until: SimTime,
+    waits_until: SimTime,
     /// Whether it fetches committed offsets again although it has its positions.
     looks_again: bool,
     /// Whether it rejoins as soon as its commit is answered.
@@ -133,7 +133,7 @@ impl Member {
             asked: BTreeMap::new(),
             heartbeat_at: SimTime::default(),
             commit_at: SimTime::default(),
-            patient_until: SimTime::default(),
+            waits_until: SimTime::default(),
             looks_again: false,
             rejoins: false,
             commits: 0,
@@ -173,8 +173,8 @@ impl Member {
                 self.lost(&lost);
                 Ok(())
             }
-            ConnectionOutcome::Answer { correlation, response } => match self.asked.remove(&correlation) {
-                Some(asked) => self.answered(asked, response, context),
+            ConnectionOutcome::Reply { correlation, response } => match self.asked.remove(&correlation) {
+                Some(asked) => self.responded(asked, response, context),
                 None => Ok(()),
             },
         };
@@ -188,9 +188,9 @@ impl Member {
             MemberStage::Away(_) => self.stage = MemberStage::Joining,
             MemberStage::Joining | MemberStage::Member => {}
         }
-        let is_patient = context.env.now() < self.patient_until;
+        let keeps_waiting = context.env.now() < self.waits_until;
         if self.coordinator.is_none()
-            && !is_patient
+            && !keeps_waiting
             && !self.waits_for(|asked| matches!(asked, MemberRequest::Coordinator))
         {
             let broker = context.env.between(1, self.setup.brokers as u64 + 1) as i32;
@@ -199,7 +199,7 @@ impl Member {
         }
         match self.stage {
             MemberStage::Away(_) => {}
-            MemberStage::Joining if is_patient => {}
+            MemberStage::Joining if keeps_waiting => {}
             MemberStage::Joining if self.setup.has_epochs => self.beat_in_epoch(context),
             MemberStage::Joining => self.join(context),
             MemberStage::Member => self.stay(context),
@@ -247,10 +247,15 @@ impl Member {
     }
 
     fn back_off(&mut self, context: &mut ClientContext<'_>) {
-        self.patient_until = context.env.now() + context.env.millis(20, 150);
+        self.waits_until = context.env.now() + context.env.millis(20, 150);
     }
 
-    fn answered(&mut self, asked: MemberRequest, response: ClientResponse, context: &mut ClientContext<'_>) -> Checked {
+    fn responded(
+        &mut self,
+        asked: MemberRequest,
+        response: ClientResponse,
+        context: &mut ClientContext<'_>,
+    ) -> Checked {
         let id = self.setup.id;
         match response {
             ClientResponse::Coordinator(coordinator) => {
@@ -278,16 +283,16 @@ impl Member {
         match (asked, reply) {
             (MemberRequest::Join, Reply::JoinGroup(joined)) => self.joined(&joined, context),
             (MemberRequest::Sync, Reply::SyncGroup(synced)) => self.synced(&synced, context),
-            (MemberRequest::Heartbeat, Reply::Heartbeat(answer)) => {
-                self.handle_group_error(ErrorCode::from_code(answer.error_code), context);
+            (MemberRequest::Heartbeat, Reply::Heartbeat(response)) => {
+                self.handle_group_error(ErrorCode::from_code(response.error_code), context);
                 Ok(())
             }
-            (MemberRequest::Beat, Reply::ConsumerGroupHeartbeat(answer)) => self.told_partitions(&answer, context),
-            (MemberRequest::Commit { generation, text, positions }, Reply::OffsetCommit(answer)) => {
-                self.committed(generation, &text, &positions, &answer, context)
+            (MemberRequest::Beat, Reply::ConsumerGroupHeartbeat(response)) => self.told_partitions(&response, context),
+            (MemberRequest::Commit { generation, text, positions }, Reply::OffsetCommit(response)) => {
+                self.committed(generation, &text, &positions, &response, context)
             }
-            (MemberRequest::Offsets { generation, known }, Reply::OffsetFetch(answer)) => {
-                self.told_offsets(generation, &known, &answer, context)
+            (MemberRequest::Offsets { generation, known }, Reply::OffsetFetch(response)) => {
+                self.told_offsets(generation, &known, &response, context)
             }
             _ => Ok(()),
         }

@@ -69,15 +69,15 @@ impl Member {
         &mut self,
         generation: i32,
         known: &[(i32, Option<LoggedCommit>)],
-        answer: &OffsetFetchResponseGroup,
+        response: &OffsetFetchResponseGroup,
         context: &mut ClientContext<'_>,
     ) -> Checked {
-        let error = ErrorCode::from_code(answer.error_code);
+        let error = ErrorCode::from_code(response.error_code);
         if error != ErrorCode::None {
             self.handle_group_error(error, context);
             return Ok(());
         }
-        for told in answer.topics.iter().flat_map(|topic| &topic.partitions) {
+        for told in response.topics.iter().flat_map(|topic| &topic.partitions) {
             let Some((_, before)) = known.iter().find(|(index, _)| *index == told.partition_index) else { continue };
             let text = told.metadata.clone().unwrap_or_default();
             let which = (&self.setup.group, told.partition_index);
@@ -183,10 +183,10 @@ impl Member {
         generation: i32,
         text: &Str,
         positions: &[(i32, Offset)],
-        answer: &OffsetCommitResponse,
+        response: &OffsetCommitResponse,
         context: &mut ClientContext<'_>,
     ) -> Checked {
-        let results = answer.topics.iter().flat_map(|topic| &topic.partitions);
+        let results = response.topics.iter().flat_map(|topic| &topic.partitions);
         let is_current = self.stage == MemberStage::Member && self.generation == generation;
         for (result, (partition, offset)) in results.zip(positions) {
             let error = ErrorCode::from_code(result.error_code);

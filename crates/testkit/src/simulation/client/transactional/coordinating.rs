@@ -47,12 +47,12 @@ impl Transactional {
 
     /// Adds the transaction's partitions, as clients of the older protocol do. Returns whether all
     /// have been added.
-    pub(super) fn add_partitions(&mut self, is_patient: bool, context: &mut ClientContext<'_>) -> bool {
+    pub(super) fn add_partitions(&mut self, keeps_waiting: bool, context: &mut ClientContext<'_>) -> bool {
         let missing: BTreeSet<Partition> = self.partitions().difference(&self.added).cloned().collect();
         if missing.is_empty() {
             return true;
         }
-        if let Some(producer) = self.producer.filter(|_| !is_patient)
+        if let Some(producer) = self.producer.filter(|_| !keeps_waiting)
             && !self.waits_for(|asked| matches!(asked, TransactionalRequest::AddPartitions(_)))
         {
             let request = Request::AddPartitions(AddPartitions {
@@ -96,10 +96,10 @@ impl Transactional {
         match (asked, reply) {
             (TransactionalRequest::Epoch, Reply::InitProducerId(response)) => self.given_epoch(&response, context),
             (TransactionalRequest::AddPartitions(partitions), Reply::AddPartitions(outcomes)) => {
-                let refused = outcomes.iter().map(|(_, error)| *error).find(|error| *error != ErrorCode::None);
-                match refused {
+                let rejected = outcomes.iter().map(|(_, error)| *error).find(|error| *error != ErrorCode::None);
+                match rejected {
                     None => self.added.extend(partitions.iter().cloned()),
-                    Some(error) => self.refused(error, context)?,
+                    Some(error) => self.rejected(error, context)?,
                 }
                 Ok(())
             }
@@ -124,7 +124,7 @@ impl Transactional {
                 }
                 Ok(())
             }
-            error => self.refused(error, context),
+            error => self.rejected(error, context),
         }
     }
 
@@ -138,7 +138,7 @@ impl Transactional {
                 self.transaction_ended(commits, self.setup.bumps_epoch.then_some(next), context);
                 Ok(())
             }
-            error => self.refused(error, context),
+            error => self.rejected(error, context),
         }
     }
 
@@ -163,7 +163,7 @@ impl Transactional {
     }
 
     /// Handles an error from the coordinator.
-    fn refused(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
+    fn rejected(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
         self.back_off(context);
         match error {
             ErrorCode::ConcurrentTransactions | ErrorCode::CoordinatorLoadInProgress => {}

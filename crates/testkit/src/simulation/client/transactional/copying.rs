@@ -23,7 +23,7 @@ use crate::simulation::environment::event::{ClientRequest, FetchedData, Transact
 use crate::simulation::invariants::{Checked, OFFSETS_TOPIC, Observer, Violation};
 
 /// How many records one transaction copies at most.
-const COPIES_MAX: usize = 12;
+const MAX_COPIES: usize = 12;
 
 /// The topic that a client copies, and its progress.
 #[derive(Debug)]
@@ -86,7 +86,7 @@ impl Transactional {
     /// Runs between two transactions: fetches the group's offsets if necessary, then the next
     /// records.
     pub(super) fn read_source(&mut self, context: &mut ClientContext<'_>) {
-        if context.env.now() < self.patient_until
+        if context.env.now() < self.waits_until
             || self.waits_for(|asked| !matches!(asked, TransactionalRequest::Coordinator))
         {
             return;
@@ -153,8 +153,8 @@ impl Transactional {
     ) {
         let Ok(data) = result else { return self.connections.refresh(context.env) };
         let mut read = committed(&data, offset);
-        if read.records.len() > COPIES_MAX {
-            read.records.truncate(COPIES_MAX);
+        if read.records.len() > MAX_COPIES {
+            read.records.truncate(MAX_COPIES);
             read.next = read.records.last().map_or(offset, |record| record.offset + 1);
         }
         let copies: Vec<(i32, Offset)> = read.records.iter().map(|record| (partition, record.offset)).collect();
@@ -170,8 +170,8 @@ impl Transactional {
     }
 
     /// Adds the read offset to the transaction, once its copies are acknowledged.
-    pub(super) fn store_offsets(&mut self, is_patient: bool, context: &mut ClientContext<'_>) {
-        if is_patient
+    pub(super) fn store_offsets(&mut self, keeps_waiting: bool, context: &mut ClientContext<'_>) {
+        if keeps_waiting
             || self.waits_for(|asked| {
                 matches!(asked, TransactionalRequest::StoreOffsets | TransactionalRequest::GroupCoordinator)
             })
@@ -209,38 +209,38 @@ impl Transactional {
 
     pub(super) fn group_says(&mut self, reply: Reply, context: &mut ClientContext<'_>) -> Checked {
         let error = match &reply {
-            Reply::OffsetFetch(answer) if answer.error_code != 0 => answer.error_code,
-            Reply::OffsetFetch(answer) => {
-                let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+            Reply::OffsetFetch(response) if response.error_code != 0 => response.error_code,
+            Reply::OffsetFetch(response) => {
+                let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
                 partitions.map(|partition| partition.error_code).find(|error| *error != 0).unwrap_or_default()
             }
-            Reply::OffsetCommit(answer) => {
-                let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+            Reply::OffsetCommit(response) => {
+                let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
                 partitions.map(|partition| partition.error_code).find(|error| *error != 0).unwrap_or_default()
             }
             _ => return Ok(()),
         };
         match (ErrorCode::from_code(error), reply) {
-            (ErrorCode::None, Reply::OffsetFetch(answer)) => self.told_positions(&answer),
+            (ErrorCode::None, Reply::OffsetFetch(response)) => self.told_positions(&response),
             (ErrorCode::None, _) => {
                 if let Some(source) = &mut self.source {
                     source.is_stored = true;
                 }
             }
-            (error, _) => self.group_refused(error, context)?,
+            (error, _) => self.group_rejected(error, context)?,
         }
         Ok(())
     }
 
-    fn told_positions(&mut self, answer: &OffsetFetchResponseGroup) {
-        let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+    fn told_positions(&mut self, response: &OffsetFetchResponseGroup) {
+        let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         let positions = partitions.map(|told| (told.partition_index, told.committed_offset.max(0))).collect();
         if let Some(source) = self.source.as_mut().filter(|_| self.stage == TransactionStage::Idle) {
             source.positions = Some(positions);
         }
     }
 
-    fn group_refused(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
+    fn group_rejected(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
         self.back_off(context);
         match error {
             ErrorCode::UnstableOffsetCommit

@@ -67,7 +67,7 @@ pub(crate) struct Transactional {
     next_value: u64,
     asked: BTreeMap<u64, TransactionalRequest>,
     /// After a failure, it sends the coordinator nothing until this time.
-    patient_until: SimTime,
+    waits_until: SimTime,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -134,7 +134,7 @@ impl Transactional {
             is_unsure: false,
             next_value: 0,
             asked: BTreeMap::new(),
-            patient_until: SimTime::default(),
+            waits_until: SimTime::default(),
         }
     }
 
@@ -177,8 +177,8 @@ impl Transactional {
                 self.lost(&lost);
                 Ok(())
             }
-            ConnectionOutcome::Answer { correlation, response } => match self.asked.remove(&correlation) {
-                Some(asked) => self.answered(correlation, asked, response, context),
+            ConnectionOutcome::Reply { correlation, response } => match self.asked.remove(&correlation) {
+                Some(asked) => self.responded(correlation, asked, response, context),
                 None => Ok(()),
             },
         };
@@ -193,9 +193,9 @@ impl Transactional {
             TransactionStage::Away(_) => self.stage = TransactionStage::Starting,
             TransactionStage::Starting | TransactionStage::Writing | TransactionStage::Ending { .. } => {}
         }
-        let is_patient = context.env.now() < self.patient_until;
+        let keeps_waiting = context.env.now() < self.waits_until;
         if self.coordinator.is_none()
-            && !is_patient
+            && !keeps_waiting
             && !self.waits_for(|asked| matches!(asked, TransactionalRequest::Coordinator))
         {
             let broker = context.env.between(1, self.setup.brokers as u64 + 1) as i32;
@@ -203,9 +203,9 @@ impl Transactional {
             self.ask(broker, request, TransactionalRequest::Coordinator, context);
         }
         match self.stage {
-            TransactionStage::Starting if !is_patient => self.ask_for_epoch(context),
-            TransactionStage::Writing => self.write(is_patient, context),
-            TransactionStage::Ending { commits } if !is_patient => self.end(commits, context),
+            TransactionStage::Starting if !keeps_waiting => self.ask_for_epoch(context),
+            TransactionStage::Writing => self.write(keeps_waiting, context),
+            TransactionStage::Ending { commits } if !keeps_waiting => self.end(commits, context),
             _ => {}
         }
     }
@@ -251,10 +251,10 @@ impl Transactional {
     }
 
     fn back_off(&mut self, context: &mut ClientContext<'_>) {
-        self.patient_until = context.env.now() + context.env.millis(10, 100);
+        self.waits_until = context.env.now() + context.env.millis(10, 100);
     }
 
-    fn answered(
+    fn responded(
         &mut self,
         correlation: u64,
         asked: TransactionalRequest,

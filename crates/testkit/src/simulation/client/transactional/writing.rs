@@ -13,8 +13,8 @@ use crate::simulation::environment::event::{ClientRequest, TransactionalClient};
 use crate::simulation::history::value;
 use crate::simulation::invariants::{Checked, Violation};
 
-const BATCHES_MAX: u64 = 5;
-const RECORDS_MAX: u64 = 4;
+const MAX_BATCHES: u64 = 5;
+const MAX_RECORDS: u64 = 4;
 
 /// A batch of the transaction.
 #[derive(Debug)]
@@ -44,11 +44,11 @@ impl Transactional {
             _ => PlannedEnd::Commit,
         };
         let is_copying = !copies.is_empty();
-        let mut left = 1 + context.env.between(0, BATCHES_MAX);
+        let mut left = 1 + context.env.between(0, MAX_BATCHES);
         while if is_copying { !copies.is_empty() } else { left > 0 } {
             left = left.saturating_sub(1);
             let partition = context.env.between(0, count) as i32;
-            let records = 1 + context.env.between(0, RECORDS_MAX);
+            let records = 1 + context.env.between(0, MAX_RECORDS);
             let copied: Vec<(i32, Offset)> = copies.drain(..copies.len().min(records as usize)).collect();
             let records = if is_copying { copied.len() as u64 } else { records };
             let sequence = self.sequences.entry(partition).or_default();
@@ -70,8 +70,8 @@ impl Transactional {
     }
 
     /// Sends the batches that can be sent, and ends the transaction once all are acknowledged.
-    pub(super) fn write(&mut self, is_patient: bool, context: &mut ClientContext<'_>) {
-        if !self.setup.bumps_epoch && !self.add_partitions(is_patient, context) {
+    pub(super) fn write(&mut self, keeps_waiting: bool, context: &mut ClientContext<'_>) {
+        if !self.setup.bumps_epoch && !self.add_partitions(keeps_waiting, context) {
             return;
         }
         let mut blocked = BTreeSet::new();
@@ -88,7 +88,7 @@ impl Transactional {
             PlannedEnd::AbortEarly if any_sent => self.stage = TransactionStage::Ending { commits: false },
             _ if !self.batches.iter().all(|batch| batch.is_acked) => {}
             PlannedEnd::Commit if self.source.as_ref().is_some_and(|source| !source.is_stored) => {
-                self.store_offsets(is_patient, context);
+                self.store_offsets(keeps_waiting, context);
             }
             _ => {
                 self.stage = TransactionStage::Ending { commits: self.plan == PlannedEnd::Commit };

@@ -10,7 +10,7 @@ use crate::simulation::scenario::SESSION_TIMEOUT;
 pub(crate) const ONE_LEADER: &str = "a leader that was replaced answers nobody after a session";
 
 /// How long an active controller that has lost its majority goes on answering heartbeats.
-const MINORITY_MAX: Duration = Duration::from_millis(800);
+const MAX_MINORITY: Duration = Duration::from_millis(800);
 
 /// When each leader epoch was taken up, and by which broker.
 #[derive(Debug, Default)]
@@ -19,22 +19,22 @@ pub(crate) struct OneLeader {
 }
 
 impl OneLeader {
-    /// Checks a broker that leads in an epoch. `answers` tells whether it would answer clients now,
+    /// Checks a broker that leads in an epoch. `responses` tells whether it would answer clients now,
     /// which it must stop doing soon after another broker has taken up a later epoch.
     pub fn check(
         &mut self,
         (node, at): (i32, TopicIdPartition),
         epoch: LeaderEpoch,
         now: SimTime,
-        answers: impl FnOnce() -> bool,
+        responds: impl FnOnce() -> bool,
     ) -> Checked {
         let taken_up = self.taken_up.entry(at).or_default();
         taken_up.entry(epoch).or_insert((node, now));
         let later = taken_up.range(epoch.next()..).filter(|(_, (other, _))| *other != node);
         let Some((replaced, by)) = later.map(|(_, (other, since))| (*since, *other)).min() else { return Ok(()) };
         // Clocks may run 5 % slow.
-        let allowed = (SESSION_TIMEOUT + MINORITY_MAX).mul_f32(1.06);
-        if now - replaced > allowed && answers() {
+        let allowed = (SESSION_TIMEOUT + MAX_MINORITY).mul_f32(1.06);
+        if now - replaced > allowed && responds() {
             let what = format!(
                 "{at}: broker {node} answers in epoch {epoch} at {now:?}, and broker {by} leads since {replaced:?}"
             );

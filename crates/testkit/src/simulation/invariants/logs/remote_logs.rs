@@ -8,7 +8,7 @@ use raftsman_coordinator::runtime::TransactionEnd;
 use raftsman_metadata::{MetadataImage, RemoteLog, RemoteLogUse};
 use raftsman_records::split_batches;
 use raftsman_tiering::sim::MemoryBucket;
-use raftsman_tiering::{Aborted, Bucket, BucketError, Folder, Piece, PieceContent, StoredLog};
+use raftsman_tiering::{Aborted, Bucket, BucketError, ObjectPrefix, Piece, PieceContent, StoredLog};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
 use super::compaction::{self, records_of};
@@ -71,7 +71,7 @@ fn epoch_in(name: &str) -> Option<LeaderEpoch> {
 }
 
 fn open<'a>(bucket: &'a MemoryBucket, at: TopicIdPartition, log: &RemoteLog) -> Result<StoredLog<'a>, Violation> {
-    at_once(StoredLog::open(bucket, Folder::new(CLUSTER_ID, at), log)).map_err(|error| unreadable(at, &error))
+    at_once(StoredLog::open(bucket, ObjectPrefix::new(CLUSTER_ID, at), log)).map_err(|error| unreadable(at, &error))
 }
 
 fn unreadable(at: TopicIdPartition, error: &BucketError) -> Violation {
@@ -84,7 +84,7 @@ impl RemoteLogs {
         match &request.operation {
             BucketOperation::Put(key, _) => {
                 let is_replaced = self.logs.keys().any(|at| {
-                    let epoch = key.strip_prefix(&Folder::new(CLUSTER_ID, *at).key("")).and_then(epoch_in);
+                    let epoch = key.strip_prefix(&ObjectPrefix::new(CLUSTER_ID, *at).key("")).and_then(epoch_in);
                     epoch.zip(image.partition(*at)).is_some_and(|(epoch, state)| epoch < state.leader_epoch)
                 });
                 let usage = if request.is_late || is_replaced { ObjectUse::Unnoticed } else { ObjectUse::Uploaded };
@@ -120,7 +120,7 @@ impl RemoteLogs {
     pub fn listed(&mut self, node: i32, keys: &[String], image: &MetadataImage) {
         let leads =
             |at: &&TopicIdPartition| image.partition(**at).and_then(|state| state.leader).map(|id| id.0) == Some(node);
-        for prefix in self.logs.keys().filter(leads).map(|at| Folder::new(CLUSTER_ID, *at).key("")) {
+        for prefix in self.logs.keys().filter(leads).map(|at| ObjectPrefix::new(CLUSTER_ID, *at).key("")) {
             for key in keys.iter().filter(|key| key.starts_with(&prefix)) {
                 if let Some(object) = self.objects.get_mut(key).filter(|object| object.usage == ObjectUse::Unnoticed) {
                     object.usage = ObjectUse::Uploaded;
@@ -167,7 +167,7 @@ impl RemoteLogs {
     ) -> Result<Vec<NewPiece>, Violation> {
         // Pieces below the start stay in the manifest until the leader retires them.
         let (stored, prefix) =
-            (open(bucket, at, &RemoteLog { start: 0, ..log.clone() })?, Folder::new(CLUSTER_ID, at).key(""));
+            (open(bucket, at, &RemoteLog { start: 0, ..log.clone() })?, ObjectPrefix::new(CLUSTER_ID, at).key(""));
         let keys: Vec<String> = stored.objects().into_iter().map(|(name, _)| format!("{prefix}{name}")).collect();
         let mut pieces = Vec::new();
         for piece in stored.pieces() {
@@ -231,10 +231,10 @@ impl RemoteLogs {
         end: Offset,
         bucket: &MemoryBucket,
     ) -> Option<String> {
-        let folder = Folder::new(CLUSTER_ID, at);
+        let prefix = ObjectPrefix::new(CLUSTER_ID, at);
         let needed = log.and_then(|log| open(bucket, at, log).ok()).map(|stored| stored.objects()).unwrap_or_default();
-        let needed: BTreeSet<String> = needed.iter().map(|(name, _)| folder.key(name)).collect();
-        let keys = at_once(bucket.list(folder.path())).unwrap_or_default();
+        let needed: BTreeSet<String> = needed.iter().map(|(name, _)| prefix.key(name)).collect();
+        let keys = at_once(bucket.list(prefix.path())).unwrap_or_default();
         let mut unneeded = keys.iter().filter(|key| !needed.contains(*key)).map(|key| (key, &self.objects[key]));
         // After an unclean election, a piece beyond the log's end may be the only copy of its records.
         let offset_in = |key: &str| key.strip_suffix(".log")?.rsplit('/').next()?.split('-').next()?.parse().ok();

@@ -1,0 +1,36 @@
+use std::time::Duration;
+
+use raftsman_net::Reservation;
+use raftsman_protocol::{AnyMessage, Message};
+
+/// A handler's answer. Most handlers never throttle and return just the response, which converts
+/// into this.
+pub struct HandlerResponse<R> {
+    /// `None` if the client expects no response, as for a produce request with acks=0.
+    pub response: Option<R>,
+    /// How long the client has to pause because it exceeded a quota. The response says so, and the
+    /// connection is muted for that time.
+    pub throttle: Duration,
+    /// The memory of the records in the response.
+    pub memory: Option<Reservation>,
+}
+
+impl<R> HandlerResponse<R> {
+    pub const NOTHING: HandlerResponse<R> = HandlerResponse { response: None, throttle: Duration::ZERO, memory: None };
+}
+
+impl<R: Message> HandlerResponse<R> {
+    pub(super) fn untyped(self) -> HandlerResponse<Box<dyn AnyMessage>> {
+        HandlerResponse {
+            response: self.response.map(|response| Box::new(response) as _),
+            throttle: self.throttle,
+            memory: self.memory,
+        }
+    }
+}
+
+impl<R> From<R> for HandlerResponse<R> {
+    fn from(response: R) -> HandlerResponse<R> {
+        HandlerResponse { response: Some(response), throttle: Duration::ZERO, memory: None }
+    }
+}

@@ -1,0 +1,40 @@
+//! Handles requests before this broker has joined its cluster. The broker may wait for a majority
+//! of controllers for hours, and a client that waits with it would not try other brokers. Responses
+//! from its own metadata would be wrong: they would show a cluster without topics.
+//!
+//! Topics that are asked for by name get LEADER_NOT_AVAILABLE, after which every client retries.
+//! For all other requests, some client would treat any response as final. So the connection is
+//! closed, and clients try other brokers and come back.
+
+use raftsman_net::Dispatched;
+use raftsman_protocol::ApiKey;
+use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseTopic};
+use raftsman_types::ErrorCode;
+
+use super::CloseReason;
+use super::registry::Call;
+
+/// Answers a request without the cluster's metadata.
+///
+/// # Errors
+/// The connection ends.
+pub(super) fn reject(key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseReason> {
+    let not_yet = || CloseReason::because("this broker has not joined its cluster yet; its log says what it waits for");
+    if key != ApiKey::Metadata {
+        return Err(not_yet());
+    }
+    let request: MetadataRequest = super::registry::decode(call.take_body(), call.version)?;
+    let named: Vec<_> = request.topics.unwrap_or_default().into_iter().filter(|topic| topic.name.is_some()).collect();
+    if named.is_empty() {
+        return Err(not_yet());
+    }
+    let topics = named.into_iter().map(|topic| MetadataResponseTopic {
+        error_code: ErrorCode::LeaderNotAvailable.code(),
+        name: topic.name,
+        topic_id: topic.topic_id,
+        ..Default::default()
+    });
+    let response = MetadataResponse { topics: topics.collect(), controller_id: -1, ..Default::default() };
+    let frame = call.respond(ApiKey::Metadata, &response)?;
+    Ok(Dispatched { response: Box::pin(async move { Ok(frame.into()) }), overlaps: false })
+}

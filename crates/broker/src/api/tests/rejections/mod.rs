@@ -1,0 +1,263 @@
+//! Every right that a request needs, denied one at a time.
+//!
+//! A table has a request and its version, then a row for each refusal: the denied rights, and what
+//! the answer must look like. A row with several rights means that any one of them is enough. The
+//! codes are Kafka's: 29 for topics, 30 for groups, 31 for the cluster, 53 for transactional ids.
+
+/// Sets fields of a message. `[{ .. }]` is a list of one item; a string also fills an option or a list.
+macro_rules! fill {
+    ($message:expr, {}) => { let _ = &mut $message; };
+    ($message:expr, { $field:ident: [{ $($item:tt)* }] $(, $($rest:tt)*)? }) => {
+        fill!(*List::only_item(&mut $message.$field), { $($item)* });
+        fill!($message, { $($($rest)*)? });
+    };
+    ($message:expr, { $field:ident: $value:expr $(, $($rest:tt)*)? }) => {
+        Field::set(&mut $message.$field, $value);
+        fill!($message, { $($($rest)*)? });
+    };
+}
+
+/// A message with these fields, and defaults in the others.
+macro_rules! message {
+    ($module:ident::$name:ident $fields:tt) => {{
+        let mut message = raftsman_protocol::messages::$module::$name::default();
+        fill!(message, $fields);
+        message
+    }};
+}
+
+/// Checks every row, in order, and fails with all rows that do not hold.
+macro_rules! table {
+    ($broker:expr; $(
+        $module:ident::$name:ident $version:literal $fields:tt
+        $([$($operation:ident $resource:ident),+] => $is_rejection:expr;)+
+    )+) => {
+        let mut failures: Vec<String> = Vec::new();
+        $(
+            let request = || message!($module::$name $fields);
+            $(
+                let permissions = [$((Operation::$operation, $resource)),+];
+                failures.extend(check($broker, &request, $version, &permissions, $is_rejection).await);
+            )+
+        )+
+        assert!(failures.is_empty(), "{}", failures.join("\n"));
+    };
+}
+
+mod cluster;
+mod groups;
+mod sessions;
+mod share;
+mod tokens;
+mod topics;
+mod transactions;
+mod walk;
+
+use std::cell::RefCell;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use raftsman_metadata::{Authorizer, AuthorizerSettings, MetadataImage, Operation, Resource, ResourceType, features};
+use raftsman_protocol::{ApiKey, Request, Str};
+use raftsman_types::{ErrorCode, TopicId, Uuid};
+
+use super::TestBroker;
+use super::sole::{AT, SoleBroker};
+use crate::api::{controllers, registry};
+
+const CLIENT: &str = "ANONYMOUS";
+const OTHER_USER: &str = "other-user";
+
+const TOPIC: &str = "orders";
+const TOPIC_ID: Uuid = AT.topic_id.0;
+/// A topic that does not exist.
+const MISSING: &str = "missing";
+const GROUP: &str = "readers";
+const TRANSACTION: &str = "payments";
+
+const C: Resource<'static> = Resource::Cluster;
+const T: Resource<'static> = Resource::Topic(TOPIC);
+const M: Resource<'static> = Resource::Topic(MISSING);
+const ANY_TOPIC: Resource<'static> = Resource::Topic("*");
+const G: Resource<'static> = Resource::Group(GROUP);
+const X: Resource<'static> = Resource::TransactionalId(TRANSACTION);
+
+type Right = (Operation, Resource<'static>);
+
+thread_local! {
+    /// The rights that this thread's tables have checked.
+    static CHECKED: RefCell<Vec<(ApiKey, (Operation, ResourceType))>> = const { RefCell::new(Vec::new()) };
+    /// The requests of this thread's tables.
+    static STEPS: RefCell<Vec<walk::Step>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Runs the tables on this thread, to show that handlers ask for all that their lines state, and
+/// walks their requests.
+#[test]
+fn every_right_has_a_row_and_a_caller_without_permissions_gets_nowhere() {
+    cluster::cluster();
+    cluster::links();
+    cluster::settings();
+    cluster::at_a_controller();
+    groups::classic_groups();
+    groups::offsets();
+    groups::consumer_groups();
+    groups::streams_groups();
+    share::members();
+    share::offsets();
+    share::state();
+    tokens::who_sees_a_token();
+    topics::records();
+    topics::descriptions();
+    transactions::producers();
+    transactions::descriptions();
+    let checked = CHECKED.take();
+    let of_brokers = registry::APIS.iter().map(|api| (api.key, api.permissions));
+    let lines = of_brokers.chain(controllers::APIS.iter().map(|api| (api.key, api.permissions)));
+    let stated = lines.flat_map(|(key, permissions)| permissions.iter().map(move |right| (key, *right)));
+    let unchecked: Vec<_> = stated.filter(|right| !checked.contains(right)).collect();
+    assert!(unchecked.is_empty(), "{unchecked:?}");
+    walk::walk(&STEPS.take());
+}
+
+/// A broker that leads `orders` and has all coordinators. It knows no controller, so what it asks
+/// of one fails at once.
+fn coordinator() -> SoleBroker {
+    let mut sole = SoleBroker::with_authorizer(&[], Authorizer::standard(AuthorizerSettings::default()));
+    sole.support(features::SUPPORTED);
+    sole.finalize(features::RAFTSMAN_METADATA_VERSION, 1);
+    sole.add_topic("__transaction_state", TopicId(Uuid([3; 16])));
+    sole.add_topic("__consumer_offsets", TopicId(Uuid([4; 16])));
+    sole.add_topic("__share_group_state", TopicId(Uuid([5; 16])));
+    for feature in [features::GROUP_VERSION, features::SHARE_VERSION, features::STREAMS_VERSION] {
+        sole.finalize(feature, 1);
+    }
+    sole
+}
+
+/// Changes the metadata that handlers see. Replicas and coordinators keep theirs.
+fn change_metadata(broker: &TestBroker, change: impl FnOnce(&mut MetadataImage)) {
+    let mut image = (*broker.state.metadata.load()).clone();
+    change(&mut image);
+    broker.state.metadata.publish(Arc::new(image));
+}
+
+/// Replaces all ACLs by ones that allow everything else.
+fn deny(broker: &TestBroker, user: &'static str, permissions: &[Right]) {
+    change_metadata(broker, |image| image.allow_all_but(user, permissions));
+}
+
+/// Checks a row: the request is refused without the rights, but not if the client keeps one of them
+/// or if they are denied to another user. Returns the answers that differ.
+async fn check<R: Request<Response: Debug>>(
+    broker: &TestBroker,
+    request: &dyn Fn() -> R,
+    version: i16,
+    permissions: &[Right],
+    is_rejection: fn(&R::Response) -> bool,
+) -> Vec<String> {
+    CHECKED.with_borrow_mut(|checked| {
+        checked
+            .extend(permissions.iter().map(|(operation, resource)| (R::KEY, (*operation, resource.resource_type()))));
+    });
+    // Making a request may advance a session's epoch, so each one that is made is sent.
+    let first = request();
+    STEPS.with_borrow_mut(|steps| steps.extend(walk::steps(&first)));
+    let mut first = Some(first);
+    let mut cases = vec![(CLIENT, permissions.to_vec(), true), (OTHER_USER, permissions.to_vec(), false)];
+    cases.extend(
+        permissions.iter().map(|kept| (CLIENT, permissions.iter().copied().filter(|r| r != kept).collect(), false)),
+    );
+    let mut failures = Vec::new();
+    for (user, denied, is_rejected) in cases {
+        deny(broker, user, &denied);
+        let response = broker.ask(&first.take().unwrap_or_else(request), version).await.unwrap();
+        if is_rejection(&response) != is_rejected {
+            failures.push(format!("version {version}, row {permissions:?}, {user} without {denied:?}: {response:?}"));
+        }
+    }
+    failures
+}
+
+/// Sends a request that must succeed, again while its coordinator loads.
+async fn prepare<R: Request<Response: Debug>>(
+    broker: &TestBroker,
+    request: R,
+    version: i16,
+    code: fn(&R::Response) -> i16,
+) -> R::Response {
+    loop {
+        let response = broker.ask(&request, version).await.unwrap();
+        match ErrorCode::from_code(code(&response)) {
+            ErrorCode::None => return response,
+            ErrorCode::CoordinatorLoadInProgress => tokio::task::yield_now().await,
+            _ => panic!("{response:?}"),
+        }
+    }
+}
+
+/// Whether a bit field of authorized operations has all operations on the resource but this one.
+fn lacks_only(bits: i32, missing: Operation, resource: Resource<'_>) -> bool {
+    let others = resource.operations().iter().filter(|operation| **operation != missing);
+    bits == others.map(|operation| 1 << *operation as u8).sum::<i32>()
+}
+
+/// A list in a message.
+trait List {
+    type Item;
+
+    /// The first item, which is added with its defaults if the list is empty.
+    fn only_item(&mut self) -> &mut Self::Item;
+}
+
+impl<I: Default> List for Vec<I> {
+    type Item = I;
+
+    fn only_item(&mut self) -> &mut I {
+        self.resize_with(1, I::default);
+        &mut self[0]
+    }
+}
+
+impl<I: Default> List for Option<Vec<I>> {
+    type Item = I;
+
+    fn only_item(&mut self) -> &mut I {
+        self.get_or_insert_default().only_item()
+    }
+}
+
+/// A field of a message that can be set from a `V`.
+trait Field<V> {
+    fn set(&mut self, value: V);
+}
+
+impl<V> Field<V> for V {
+    fn set(&mut self, value: V) {
+        *self = value;
+    }
+}
+
+impl Field<&'static str> for Str {
+    fn set(&mut self, value: &'static str) {
+        *self = value.into();
+    }
+}
+
+impl Field<&'static str> for Option<Str> {
+    fn set(&mut self, value: &'static str) {
+        *self = Some(value.into());
+    }
+}
+
+impl Field<&'static str> for Vec<Str> {
+    fn set(&mut self, value: &'static str) {
+        *self = vec![value.into()];
+    }
+}
+
+impl Field<&'static str> for Option<Vec<Str>> {
+    fn set(&mut self, value: &'static str) {
+        *self = Some(vec![value.into()]);
+    }
+}

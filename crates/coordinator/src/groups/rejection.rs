@@ -1,0 +1,74 @@
+use raftsman_protocol::messages::describe_groups::DescribedGroup;
+use raftsman_protocol::messages::heartbeat::HeartbeatResponse;
+use raftsman_protocol::messages::leave_group::LeaveGroupResponse;
+use raftsman_types::ErrorCode;
+
+use super::classic::{rejected_join, rejected_sync};
+use super::consumer::{rejected_description, rejected_heartbeat};
+use super::offsets::{rejected_commit, rejected_delete, rejected_fetch};
+use super::share::{rejected_share_description, rejected_share_heartbeat};
+use super::{Reply, Request, streams};
+
+impl Request {
+    /// The answer to a request that failed as a whole.
+    pub fn rejection(&self, version: i16, error: ErrorCode) -> Reply {
+        let error = self.expected_error(error);
+        match self {
+            Request::JoinGroup(request) => Reply::JoinGroup(rejected_join(version, error, request.member_id.clone())),
+            Request::SyncGroup(_) => Reply::SyncGroup(rejected_sync(error)),
+            Request::Heartbeat(_) => {
+                Reply::Heartbeat(HeartbeatResponse { error_code: error.code(), ..HeartbeatResponse::default() })
+            }
+            Request::LeaveGroup(_) => {
+                Reply::LeaveGroup(LeaveGroupResponse { error_code: error.code(), ..LeaveGroupResponse::default() })
+            }
+            Request::OffsetCommit(request) | Request::TxnOffsetCommit(_, request) => {
+                Reply::OffsetCommit(rejected_commit(request, error))
+            }
+            Request::OffsetFetch(request) | Request::StableOffsetFetch(request) => {
+                Reply::OffsetFetch(rejected_fetch(&request.group_id, error))
+            }
+            Request::OffsetDelete(_) => Reply::OffsetDelete(rejected_delete(error)),
+            Request::DescribeGroup(group_id) => Reply::DescribeGroup(Box::new(DescribedGroup {
+                error_code: error.code(),
+                group_id: group_id.clone(),
+                ..DescribedGroup::default()
+            })),
+            Request::ConsumerGroupHeartbeat(..) => {
+                Reply::ConsumerGroupHeartbeat(Box::new(rejected_heartbeat(error, None)))
+            }
+            Request::DescribeConsumerGroup(group_id) => {
+                Reply::DescribeConsumerGroup(Box::new(rejected_description(group_id, error, None)))
+            }
+            Request::ShareGroupHeartbeat(_) => {
+                Reply::ShareGroupHeartbeat(Box::new(rejected_share_heartbeat(error, None)))
+            }
+            Request::DescribeShareGroup(group_id) => {
+                Reply::DescribeShareGroup(Box::new(rejected_share_description(group_id, error, None)))
+            }
+            Request::ShareGroupTopics(..) => Reply::ShareGroupTopics(Err(error)),
+            Request::StreamsGroupHeartbeat(..) => {
+                Reply::StreamsGroupHeartbeat(Box::new(streams::rejected_heartbeat(error, None)))
+            }
+            Request::DescribeStreamsGroup(group_id) => {
+                Reply::DescribeStreamsGroup(Box::new(streams::rejected_description(group_id, error, None)))
+            }
+            Request::ListGroups => Reply::ListGroups(Err(error)),
+            Request::DeleteGroup(_) => Reply::DeleteGroup(error),
+        }
+    }
+
+    /// The error as consumers expect it from this API. They only retry after errors they expect, and stop at others.
+    fn expected_error(&self, error: ErrorCode) -> ErrorCode {
+        match (self, error) {
+            // The member's session starts only when the group is loaded, so it has nothing to do.
+            (Request::Heartbeat(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
+            // The current rebalance is lost: the member has to join again.
+            (Request::SyncGroup(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::RebalanceInProgress,
+            (Request::OffsetFetch(_) | Request::StableOffsetFetch(_), ErrorCode::CoordinatorNotAvailable) => {
+                ErrorCode::NotCoordinator
+            }
+            (_, error) => error,
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! The client's side of SASL.
+
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fmt, io};
+
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
+use raftsman_protocol::messages::sasl_handshake::SaslHandshakeRequest;
+use raftsman_sasl::{ClientAuthenticator, Extensions, Mechanism, ScramAccount, UnsecuredClaims};
+use raftsman_types::{ErrorCode, ScramMechanism};
+use tokio::time::Instant;
+
+use super::tokens::{TokenSource, Tokens};
+use crate::clock::wall_time;
+use crate::exchange::{Ask, Exchange, PipelinedExchange, Renewal};
+use crate::stream::Stream;
+
+/// Limit for a server's answers.
+const MAX_RESPONSE_BYTES: usize = 64 << 10;
+/// The part of a session's lifetime after which it is renewed, as in Kafka's clients.
+const RENEWED_AFTER: f64 = 0.85;
+
+/// A client's credentials for one mechanism. Clones share salted passwords and tokens.
+#[derive(Clone)]
+pub struct SaslCredentials(Secret);
+
+#[derive(Clone)]
+enum Secret {
+    Plain { name: Arc<str>, password: Arc<str> },
+    Scram(Arc<ScramAccount>),
+    Bearer(Arc<Tokens>, Extensions),
+    Unsecured(Arc<UnsecuredClaims>, Extensions),
+}
+
+impl SaslCredentials {
+    pub fn plain(name: &str, password: &str) -> SaslCredentials {
+        SaslCredentials(Secret::Plain { name: name.into(), password: password.into() })
+    }
+
+    pub fn scram(mechanism: ScramMechanism, name: &str, password: &str) -> SaslCredentials {
+        SaslCredentials(Secret::Scram(Arc::new(ScramAccount::new(mechanism, name, password, false))))
+    }
+
+    /// `hmac` is in base64.
+    pub fn delegation_token(mechanism: ScramMechanism, token_id: &str, hmac: &str) -> SaslCredentials {
+        SaslCredentials(Secret::Scram(Arc::new(ScramAccount::new(mechanism, token_id, hmac, true))))
+    }
+
+    pub fn bearer(source: TokenSource, extensions: Extensions) -> SaslCredentials {
+        SaslCredentials(Secret::Bearer(Arc::new(Tokens::new(source)), extensions))
+    }
+
+    pub fn unsecured_bearer(claims: UnsecuredClaims, extensions: Extensions) -> SaslCredentials {
+        SaslCredentials(Secret::Unsecured(Arc::new(claims), extensions))
+    }
+
+    pub fn mechanism(&self) -> Mechanism {
+        match &self.0 {
+            Secret::Plain { .. } => Mechanism::Plain,
+            Secret::Scram(account) => Mechanism::Scram(account.mechanism),
+            Secret::Bearer(..) | Secret::Unsecured(..) => Mechanism::OauthBearer,
+        }
+    }
+
+    /// Blocks until the first OAuth token is there, if this login needs one. Otherwise the first
+    /// connection fetches it.
+    ///
+    /// # Errors
+    /// The provider gives none.
+    pub fn prepare(&self) -> Result<(), String> {
+        if let Secret::Bearer(tokens, _) = &self.0 { tokens.prepare() } else { Ok(()) }
+    }
+
+    /// The user that a server takes this login for. It is unknown for a delegation token, and until
+    /// an OAuth token is there.
+    pub fn user_name(&self) -> Option<Arc<str>> {
+        match &self.0 {
+            Secret::Plain { name, .. } => Some(name.clone()),
+            Secret::Scram(_) => self.scram_password().map(|(name, _)| name.into()),
+            Secret::Bearer(tokens, _) => tokens.subject(),
+            Secret::Unsecured(claims, _) => claims.token(wall_time()).subject,
+        }
+    }
+
+    /// Name and password of a user of SCRAM.
+    pub fn scram_password(&self) -> Option<(&str, &str)> {
+        let Secret::Scram(account) = &self.0 else { return None };
+        (!account.is_token).then_some((&account.name, &account.password))
+    }
+
+    /// Like [`PipelinedExchange::start`], for a stream with this login. The exchange logs in again
+    /// before the session ends.
+    pub fn start_exchange(
+        &self,
+        stream: Stream,
+        client_id: Option<Str>,
+        response_bytes_max: usize,
+    ) -> PipelinedExchange {
+        let session = Session { auth: self.clone(), renew_at: stream.renew_session_at };
+        PipelinedExchange::start_renewing(stream, client_id, response_bytes_max, session)
+    }
+
+    pub(crate) async fn begin(&self) -> io::Result<(ClientAuthenticator, Vec<u8>)> {
+        Ok(match &self.0 {
+            Secret::Plain { name, password } => ClientAuthenticator::plain(name, password),
+            Secret::Scram(account) => ClientAuthenticator::scram(account.clone(), &mut rand::rng()),
+            Secret::Bearer(tokens, extensions) => {
+                let token = tokens.current().await;
+                let token =
+                    token.map_err(|error| io::Error::new(error.kind(), format!("no OAuth token from {error}")))?;
+                ClientAuthenticator::bearer(&token.text, extensions)
+            }
+            Secret::Unsecured(claims, extensions) => {
+                ClientAuthenticator::bearer(&claims.token(wall_time()).text, extensions)
+            }
+        })
+    }
+
+    /// Returns when the session has to be renewed.
+    async fn run(&self, connection: &mut impl Ask) -> io::Result<Option<Instant>> {
+        let (mut auth, mut token) = self.begin().await?;
+        let mechanism = self.mechanism();
+        let response = connection.ask(&SaslHandshakeRequest { mechanism: mechanism.name().into() }, 1).await?;
+        if response.error_code != ErrorCode::None.code() {
+            let served = response.mechanisms.iter().map(Str::as_ref).collect::<Vec<&str>>().join(", ");
+            return Err(rejected(match served.is_empty() {
+                true => {
+                    "the listener does not use SASL authentication: use a security.protocol without SASL".to_owned()
+                }
+                false => format!("the broker does not enable SASL/{mechanism}, only {served}"),
+            }));
+        }
+        loop {
+            // The server's session begins no earlier.
+            let asked = Instant::now();
+            let response = connection.ask(&SaslAuthenticateRequest { auth_bytes: token.into() }, 1).await?;
+            if response.error_code != ErrorCode::None.code() {
+                return Err(self.failure(response.error_message.as_deref().unwrap_or("without a reason")));
+            }
+            let Some(next) = auth.step(&response.auth_bytes).map_err(|error| self.failure(error))? else {
+                let lifetime = u64::try_from(response.session_lifetime_ms).ok().filter(|ms| *ms > 0);
+                return Ok(lifetime.and_then(|ms| asked.checked_add(Duration::from_millis(ms).mul_f64(RENEWED_AFTER))));
+            };
+            (auth, token) = next;
+        }
+    }
+
+    fn failure(&self, why: impl fmt::Display) -> io::Error {
+        if let Secret::Bearer(tokens, _) = &self.0 {
+            tokens.replace_soon();
+        }
+        let name = self.user_name();
+        rejected(format!(
+            "the broker rejected the authentication of {}: {why}",
+            name.as_deref().unwrap_or("this token")
+        ))
+    }
+}
+
+impl fmt::Debug for SaslCredentials {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut auth = f.debug_struct("Login");
+        auth.field("mechanism", &self.mechanism()).field("name", &self.user_name()).finish_non_exhaustive()
+    }
+}
+
+struct Session {
+    auth: SaslCredentials,
+    renew_at: Option<Instant>,
+}
+
+impl Renewal for Session {
+    async fn renew_if_due(&mut self, connection: &mut impl Ask) -> io::Result<()> {
+        if self.renew_at.is_some_and(|due| due <= Instant::now()) {
+            self.renew_at = self.auth.run(connection).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Authenticates on a new connection.
+///
+/// # Errors
+/// The other side refuses the login, or does not speak SASL.
+pub(super) async fn authenticate(stream: Stream, auth: &SaslCredentials) -> io::Result<Stream> {
+    let mut exchange = Exchange::new(stream, None, MAX_RESPONSE_BYTES);
+    let renew_at = auth.run(&mut exchange).await?;
+    let mut stream = exchange.into_stream();
+    stream.renew_session_at = renew_at;
+    Ok(stream)
+}
+
+fn rejected(why: String) -> io::Error {
+    io::Error::new(io::ErrorKind::PermissionDenied, why)
+}

@@ -1,0 +1,226 @@
+use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use raftsman_records::BatchHeader;
+use raftsman_types::{ErrorCode, ProducerEpoch};
+
+/// The most partitions remembered for one connection. If more are refused, the oldest refusal is
+/// forgotten.
+const MAX_PARTITIONS: usize = 1024;
+/// A batch that starts this far behind a refused one was not in flight together with it. Clients
+/// keep up to five requests in flight.
+const MAX_IN_FLIGHT_RECORDS: i32 = 1 << 24;
+
+/// The batches of idempotent producers that were refused on one connection with an error that
+/// clients retry.
+///
+/// Clients keep several batches of a partition in flight. Suppose the first is refused because this
+/// broker does not lead yet, and the next one arrives after it has become leader. The next batch
+/// then leaves a gap in the sequence numbers. The answer must not be OUT_OF_ORDER_SEQUENCE_NUMBER:
+/// librdkafka would start a new producer epoch and renumber the unacknowledged records of all
+/// partitions. Some of them are already in a log, and no broker could recognize their duplicates.
+/// So batches that were in flight behind a refused one are refused with the same error until the
+/// client starts again.
+///
+/// Sequence numbers in flight increase. A batch whose sequence number does not (the refused batch
+/// again, an earlier one, or 0) shows that the client has started again. So does a new producer
+/// epoch.
+#[derive(Debug, Default)]
+pub struct RejectedBatches {
+    /// By a hash of producer and partition. If two have the same hash, a client retries once more
+    /// than necessary.
+    rejections: HashMap<u64, RejectedBatch>,
+    count: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct RejectedBatch {
+    producer_epoch: ProducerEpoch,
+    /// The first sequence number of the last refused batch.
+    sequence: i32,
+    error: ErrorCode,
+    /// Increases with each refusal on the connection.
+    number: u64,
+}
+
+impl RejectedBatches {
+    /// The error of an earlier refused batch, if this batch was in flight behind it. This batch may
+    /// then be appended only if the log has the batch before it.
+    pub fn rejection_before(&mut self, partition: &impl Hash, batch: &BatchHeader) -> Option<ErrorCode> {
+        if self.rejections.is_empty() || !batch.has_producer_id() {
+            return None;
+        }
+        let key = key(partition, batch);
+        let rejection = self.rejections.get(&key)?;
+        if rejection.is_before(batch) {
+            return Some(rejection.error);
+        }
+        self.rejections.remove(&key);
+        None
+    }
+
+    /// Records the result of a batch: its error, or `None` if it was appended.
+    pub fn responded(&mut self, partition: &impl Hash, batch: &BatchHeader, error: Option<ErrorCode>) {
+        if !batch.has_producer_id() || (error.is_none() && self.rejections.is_empty()) {
+            return;
+        }
+        let key = key(partition, batch);
+        let before = self.rejections.get(&key).copied();
+        let error = match (error, before) {
+            (None, _) => {
+                self.rejections.remove(&key);
+                return;
+            }
+            (Some(error), _) if error.is_retriable() => error,
+            // This batch will not be sent again, but the refused batch before it will.
+            (Some(_), Some(before)) => before.error,
+            (Some(_), None) => return,
+        };
+        // Batches that waited for their commits may fail in any order.
+        let sequence = match before {
+            Some(before) if !before.is_before(batch) && before.producer_epoch == batch.producer_epoch => {
+                before.sequence
+            }
+            _ => batch.base_sequence,
+        };
+        if before.is_none() && self.rejections.len() == MAX_PARTITIONS {
+            self.forget_oldest();
+        }
+        self.count += 1;
+        let rejection = RejectedBatch { producer_epoch: batch.producer_epoch, sequence, error, number: self.count };
+        self.rejections.insert(key, rejection);
+    }
+
+    fn forget_oldest(&mut self) {
+        let oldest = self.rejections.iter().min_by_key(|(_, rejection)| rejection.number).map(|(key, _)| *key);
+        if let Some(key) = oldest {
+            self.rejections.remove(&key);
+        }
+    }
+}
+
+impl RejectedBatch {
+    /// Whether a batch was sent behind the refused one, before the client knew of the refusal.
+    /// After 2³¹−1, sequence numbers continue with 0.
+    fn is_before(&self, batch: &BatchHeader) -> bool {
+        let distance = batch.base_sequence.wrapping_sub(self.sequence) & i32::MAX;
+        batch.producer_epoch == self.producer_epoch && (1..=MAX_IN_FLIGHT_RECORDS).contains(&distance)
+    }
+}
+
+fn key(partition: &impl Hash, batch: &BatchHeader) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (partition, batch.producer_id).hash(&mut hasher);
+    hasher.finish()
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_records::{BatchBuilder, Compression};
+    use raftsman_types::{LeaderEpoch, ProducerId};
+
+    use super::*;
+
+    const NOT_LEADER: ErrorCode = ErrorCode::NotLeaderOrFollower;
+    const TOO_FEW: ErrorCode = ErrorCode::NotEnoughReplicas;
+
+    fn batch(producer: i64, epoch: i16, sequence: i32) -> BatchHeader {
+        let builder = BatchBuilder::new(Compression::None);
+        let mut builder = builder.producer(ProducerId(producer), ProducerEpoch(epoch), sequence);
+        builder.append(0, None, None, &[]);
+        BatchHeader::parse(&builder.build(0, LeaderEpoch::NONE)).expect("whole")
+    }
+
+    /// A batch's epoch and sequence number, the error of a refused batch before it, and its own
+    /// result.
+    type Step = (i16, i32, Option<ErrorCode>, Option<ErrorCode>);
+
+    #[test]
+    fn batches_in_flight_behind_a_rejected_one_are_rejected_too() {
+        let cases: &[(&str, &[Step])] = &[
+            ("a leader refuses nothing", &[(0, 5, None, None), (0, 10, None, None)]),
+            (
+                "until the refused batch comes back",
+                &[
+                    (0, 5, None, Some(NOT_LEADER)),
+                    (0, 10, Some(NOT_LEADER), Some(NOT_LEADER)),
+                    (0, 15, Some(NOT_LEADER), Some(NOT_LEADER)),
+                    (0, 5, None, None),
+                    (0, 10, None, None),
+                ],
+            ),
+            ("or an earlier one", &[(0, 5, None, Some(NOT_LEADER)), (0, 3, None, None), (0, 10, None, None)]),
+            (
+                "or the sequence starts again",
+                &[(0, 500, None, Some(TOO_FEW)), (0, 0, None, None), (0, 501, None, None)],
+            ),
+            ("or a new producer epoch does", &[(0, 5, None, Some(TOO_FEW)), (1, 10, None, None), (1, 11, None, None)]),
+            (
+                "or the log has what was refused",
+                &[(0, 5, None, Some(NOT_LEADER)), (0, 10, Some(NOT_LEADER), None), (0, 15, None, None)],
+            ),
+            (
+                "a client that leaves the refused batch out gets the log's own answer",
+                &[(0, 5, None, Some(TOO_FEW)), (0, 10, Some(TOO_FEW), Some(TOO_FEW)), (0, 10, None, None)],
+            ),
+            (
+                "the refused batch may be refused again, for another reason",
+                &[
+                    (0, 5, None, Some(NOT_LEADER)),
+                    (0, 10, Some(NOT_LEADER), Some(NOT_LEADER)),
+                    (0, 5, None, Some(TOO_FEW)),
+                    (0, 10, Some(TOO_FEW), Some(TOO_FEW)),
+                ],
+            ),
+            (
+                "what will never be taken leaves no gap to wait for",
+                &[(0, 5, None, Some(ErrorCode::MessageTooLarge)), (0, 10, None, None)],
+            ),
+            (
+                "unless something before it is waited for",
+                &[
+                    (0, 5, None, Some(NOT_LEADER)),
+                    (0, 10, Some(NOT_LEADER), Some(ErrorCode::MessageTooLarge)),
+                    (0, 15, Some(NOT_LEADER), Some(NOT_LEADER)),
+                ],
+            ),
+            (
+                "sequences go on with 0",
+                &[(0, i32::MAX - 4, None, Some(NOT_LEADER)), (0, 0, Some(NOT_LEADER), Some(NOT_LEADER))],
+            ),
+        ];
+        for (what, steps) in cases {
+            let mut rejected = RejectedBatches::default();
+            for (i, (epoch, sequence, before, response)) in steps.iter().enumerate() {
+                let batch = batch(7, *epoch, *sequence);
+                assert_eq!(rejected.rejection_before(&"t-0", &batch), *before, "{what}: step {i}");
+                rejected.responded(&"t-0", &batch, *response);
+            }
+        }
+    }
+
+    #[test]
+    fn rejections_are_kept_per_producer_and_partition_up_to_a_limit() {
+        let mut rejected = RejectedBatches::default();
+        rejected.responded(&0, &batch(7, 0, 5), Some(NOT_LEADER));
+        assert_eq!(rejected.rejection_before(&0, &batch(8, 0, 6)), None);
+        assert_eq!(rejected.rejection_before(&1, &batch(7, 0, 6)), None);
+        assert_eq!(rejected.rejection_before(&0, &batch(-1, -1, -1)), None, "without idempotence there is no gap");
+        for partition in 1..=MAX_PARTITIONS as i32 {
+            rejected.responded(&partition, &batch(7, 0, 5), Some(NOT_LEADER));
+        }
+        assert_eq!(rejected.rejections.len(), MAX_PARTITIONS);
+        assert_eq!(rejected.rejection_before(&0, &batch(7, 0, 6)), None);
+        assert_eq!(rejected.rejection_before(&1, &batch(7, 0, 6)), Some(NOT_LEADER));
+    }
+
+    #[test]
+    fn commits_may_fail_in_any_order() {
+        let mut rejected = RejectedBatches::default();
+        for sequence in [10, 5] {
+            rejected.responded(&0, &batch(7, 0, sequence), Some(NOT_LEADER));
+        }
+        assert_eq!(rejected.rejection_before(&0, &batch(7, 0, 15)), Some(NOT_LEADER));
+        assert_eq!(rejected.rejection_before(&0, &batch(7, 0, 10)), None);
+    }
+}

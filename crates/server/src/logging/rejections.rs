@@ -1,0 +1,39 @@
+//! Writes authorization denials to the audit log, at a bounded rate.
+
+use std::hash::{BuildHasher, RandomState};
+use std::mem::discriminant;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use raftsman_metadata::{Authorizer, AuthorizerSettings, Denial};
+use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
+
+/// Within this time, a refusal that repeats is logged once.
+const PERIOD: Duration = Duration::from_secs(60);
+const LINES_PER_PERIOD: u32 = 1000;
+/// Keeps one principal from hiding the refusals of the others.
+const LINES_PER_PRINCIPAL: u32 = 100;
+
+/// The authorizer with these settings, which logs its refusals.
+pub(crate) fn authorizer(settings: Option<AuthorizerSettings>) -> Authorizer {
+    let Some(settings) = settings else { return Authorizer::NONE };
+    let limiter = Mutex::new(LogLimiter::new(LINES_PER_PERIOD, PERIOD));
+    let (started, hasher) = (Instant::now(), RandomState::new());
+    Authorizer::reporting(settings, move |denial| {
+        let Denial { caller, operation, resource_type, name, cause, .. } = *denial;
+        let principal = hasher.hash_one(&caller.principal);
+        let subject =
+            hasher.hash_one((principal, caller.address, operation, resource_type, name, discriminant(&cause)));
+        let keys = [LogKey { hash: principal, lines_max: LINES_PER_PRINCIPAL }, LogKey { hash: subject, lines_max: 1 }];
+        let now = MonotonicTime::from_start(started.elapsed());
+        let Some(left_out) = limiter.lock().admit_keyed(now, &keys) else { return };
+        tracing::info!(
+            target: "raftsman_audit::refusal",
+            principal = caller.principal.to_string().as_str(),
+            address = caller.host().as_str(),
+            listener = caller.listener.as_deref().unwrap_or_default(),
+            left_out,
+            "audit: {denial}"
+        );
+    })
+}
