@@ -4,6 +4,7 @@
 //! test is run, that standard terms are used, and that the patches in `tests/bugs` still apply.
 
 mod dependencies;
+mod names;
 mod platforms;
 mod purity;
 mod shipped;
@@ -33,6 +34,7 @@ pub fn run(root: &Path) -> ExitCode {
     findings.extend(sockets::check(&files));
     findings.extend(platforms::check(&files));
     findings.extend(sizes::check(&files));
+    findings.extend(names::check(&files));
     findings.extend(shipped::check(&files));
     findings.extend(unrun_tests::check(&files));
     findings.extend(terms::check(root).unwrap_or_else(|error| vec![error]));

@@ -12,7 +12,7 @@ pub fn check(files: &[SourceFile]) -> Vec<String> {
             findings.push(format!("{}: {} lines, the most is {MAX_FILE_LINES}", file.path, file.lines.len()));
         }
         for (line, name, length) in functions(&file.lines) {
-            if length > MAX_FUNCTION_LINES {
+            if length > MAX_FUNCTION_LINES && !has_reason(&file.lines[..line - 1]) {
                 findings.push(format!(
                     "{}:{line}: function {name} has {length} lines, the most is {MAX_FUNCTION_LINES}",
                     file.path
@@ -21,6 +21,11 @@ pub fn check(files: &[SourceFile]) -> Vec<String> {
         }
     }
     findings
+}
+
+/// Whether the last of the lines above a function says why the function may be long.
+fn has_reason(above: &[String]) -> bool {
+    above.last().is_some_and(|line| line.trim().starts_with("// tidy: long because "))
 }
 
 /// The line, the name and the number of lines of each function. The closing brace is found by its
@@ -78,5 +83,7 @@ mod tests {
         let findings = check(&[file]);
         assert_eq!(findings.len(), 1);
         assert!(findings[0].contains("long") && findings[0].contains("82"), "{findings:?}");
+        let text = format!("// tidy: long because it is one table\nfn long() {{\n{body}}}\n");
+        assert!(check(&[SourceFile::new("crates/a/src/b.rs".into(), &text)]).is_empty());
     }
 }
