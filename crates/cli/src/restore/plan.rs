@@ -74,10 +74,10 @@ impl Plan {
     /// restored before and deleted again. A restore as of another time is another topic. So is one from
     /// an incomplete copy, which a later run must not report as restored.
     pub(super) fn ids(&self, cluster_id: &str, as_of: Option<i64>) -> impl Iterator<Item = TopicId> {
-        const MAX_LISTED: usize = 32;
+        const MAX_ATTEMPTS: usize = 32;
         let suffix = if self.is_complete { "" } else { "/incomplete" };
         let stem = format!("{cluster_id}/{}/{}/{}{suffix}", self.old_id, self.name, as_of.unwrap_or(-1));
-        (0..MAX_LISTED).map(move |attempt| {
+        (0..MAX_ATTEMPTS).map(move |attempt| {
             let hash = digest(&SHA256, format!("{stem}/{attempt}").as_bytes());
             TopicId(Uuid::from_random(std::array::from_fn(|index| hash.as_ref()[index])))
         })

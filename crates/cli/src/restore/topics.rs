@@ -134,16 +134,18 @@ async fn restore_topic(
 
 /// Also learns, before anything is copied, whether the cluster would refuse the topic.
 async fn free_id(restore: &Restore<'_>, plan: &Plan) -> Result<TopicId, Failure> {
+    let mut reason = String::new();
     for id in plan.ids(&restore.target.cluster_id, restore.arguments.as_of) {
         match restore.client.create_topic(&plan.request(id, restore.target.brokers), true).await {
             Ok(()) => return Ok(id),
-            // The refusal of an id names it.
-            Err(error)
-                if error.code() == Some(ErrorCode::InvalidRequest) && error.to_string().contains(&id.to_string()) => {}
+            // A used ID has no error code of its own. Any other cause rejects all IDs.
+            Err(error) if error.code() == Some(ErrorCode::InvalidRequest) => reason = error.to_string(),
             Err(error) => return Err(error.into()),
         }
     }
-    Err(Failure::Message("it was restored and deleted too often lately: choose another name with --as".to_owned()))
+    Err(Failure::Message(format!(
+        "{reason} If the topic was often restored and deleted, choose another name with --as"
+    )))
 }
 
 /// Verifies and copies the objects. Returns the number of unfinished transactions.
