@@ -185,24 +185,3 @@ impl std::fmt::Display for ApiKey {
         f.write_str(self.name())
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn numbers_and_header_versions_are_kafkas() {
-        for (code, key) in (0i16..).zip(ApiKey::ALL.iter().filter(|key| !key.is_extension())) {
-            assert_eq!(key.code(), code, "the table has no gap");
-            assert_eq!(ApiKey::from_code(code), Some(*key));
-        }
-        assert_eq!(ApiKey::from_code(-1), None);
-        assert_eq!(ApiKey::from_code(1000), None);
-        assert_eq!(ApiKey::Produce.request_header_version(8), 1);
-        assert_eq!(ApiKey::Produce.request_header_version(9), 2);
-        assert_eq!(ApiKey::Produce.response_header_version(9), 1);
-        assert_eq!(ApiKey::ApiVersions.response_header_version(4), 0);
-        assert_eq!(ApiKey::SaslHandshake.request_header_version(1), 1);
-        assert_eq!(ApiKey::ControlledShutdown.request_header_version(0), 0);
-    }
-}

@@ -50,36 +50,3 @@ impl RequestHeader {
         Ok(())
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn round_trip(header: &RequestHeader) -> Vec<u8> {
-        let mut w = Writer::new();
-        header.encode(&mut w).unwrap();
-        let bytes = w.into_bytes();
-        let mut r = Reader::new(bytes.clone());
-        assert_eq!(&RequestHeader::decode(&mut r).unwrap(), header);
-        assert_eq!(r.remaining(), 0);
-        bytes.to_vec()
-    }
-
-    #[test]
-    fn each_version_has_its_shape() {
-        let header = |api_key, api_version| RequestHeader {
-            api_key,
-            api_version,
-            correlation_id: 7,
-            client_id: Some(Str::from("c")),
-        };
-        assert_eq!(round_trip(&header(18, 2)), [0, 18, 0, 2, 0, 0, 0, 7, 0, 1, b'c']);
-        assert_eq!(round_trip(&header(18, 3))[8..], [0, 1, b'c', 0]);
-        // An unknown API, and an unknown version of ApiVersions.
-        assert_eq!(round_trip(&header(9999, 3))[8..], [0, 1, b'c']);
-        assert_eq!(round_trip(&header(18, 99))[8..], [0, 1, b'c', 0]);
-        // ControlledShutdown 0 is the only request without a client id.
-        let bare = RequestHeader { api_key: 7, api_version: 0, correlation_id: 7, client_id: None };
-        assert_eq!(round_trip(&bare).len(), 8);
-    }
-}

@@ -61,18 +61,3 @@ impl PartialEq for Records {
 }
 
 impl Eq for Records {}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn equality_ignores_the_cuts() {
-        let whole = Records::from(Bytes::from_static(b"abcd"));
-        let cut = Records::from(vec![Bytes::from_static(b"ab"), Bytes::new(), Bytes::from_static(b"cd")]);
-        assert_eq!(whole, cut);
-        assert_eq!(cut.chunks().len(), 2);
-        assert_eq!(cut.into_contiguous(), Bytes::from_static(b"abcd"));
-        assert!(Records::default().is_empty());
-    }
-}

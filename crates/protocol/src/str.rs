@@ -151,17 +151,3 @@ impl fmt::Display for Str {
         fmt::Display::fmt(self.as_str(), f)
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::collections::HashMap;
-
-    #[test]
-    fn looks_up_by_str_and_rejects_other_bytes() {
-        let map = HashMap::from([(Str::from("orders"), 1)]);
-        assert_eq!(map.get("orders"), Some(&1));
-        assert!(Str::from_utf8(Bytes::from_static(&[0xff])).is_err());
-        assert_eq!(Str::from("a").cmp(&Str::from("b")), "a".cmp("b"));
-    }
-}

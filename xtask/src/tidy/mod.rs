@@ -37,6 +37,7 @@ pub fn run(root: &Path) -> ExitCode {
     findings.extend(names::check(&files));
     findings.extend(shipped::check(&files));
     findings.extend(unrun_tests::check(&files));
+    findings.extend(unrun_tests::check_disabled(root, &files));
     findings.extend(terms::check(root).unwrap_or_else(|error| vec![error]));
     // A test checks this too, but even a changed comment can break a patch, and nobody runs all
     // tests after that.

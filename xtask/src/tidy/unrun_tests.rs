@@ -1,6 +1,7 @@
 //! Finds tests that `cargo xtask test` would not run, and test programs that it need not link.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use super::source::SourceFile;
 
@@ -29,9 +30,30 @@ pub fn check(files: &[SourceFile]) -> Vec<String> {
     findings
 }
 
+/// Finds inline tests in libraries whose manifests turn them off.
+pub fn check_disabled(root: &Path, files: &[SourceFile]) -> Vec<String> {
+    let is_disabled = |file: &&SourceFile| {
+        let Some((package, _)) = file.path.split_once("/src/") else { return false };
+        let manifest = std::fs::read_to_string(root.join(package).join("Cargo.toml"));
+        manifest.is_ok_and(|manifest| manifest.contains("[lib]\ntest = false"))
+    };
+    let with_tests = files.iter().filter(|file| file.lines.iter().any(|line| line.trim() == "#[cfg(test)]"));
+    with_tests
+        .filter(is_disabled)
+        .map(|file| format!("{}: this crate runs only the tests in tests/", file.path))
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_inline_test_is_found_only_where_it_would_not_run() {
+        let files = ["protocol", "log"].map(|name| SourceFile::new(format!("crates/{name}/src/a.rs"), "#[cfg(test)]"));
+        let findings = check_disabled(&crate::root::root(), &files);
+        assert_eq!(findings, ["crates/protocol/src/a.rs: this crate runs only the tests in tests/"]);
+    }
 
     #[test]
     fn a_second_test_program_and_a_doctest_are_found() {

@@ -10,7 +10,9 @@ mod entry;
 mod golden;
 mod hostile;
 mod ignorable;
+mod primitives;
 mod random;
+mod reader;
 mod registry;
 mod round_trip;
 #[path = "../../../../xtask/src/codegen/schema.rs"]

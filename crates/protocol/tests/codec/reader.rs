@@ -1,4 +1,5 @@
-use super::*;
+use bytes::Bytes;
+use raftsman_protocol::{DecodeError, MAX_ARRAY_ELEMENTS, Reader};
 
 fn reader(bytes: &'static [u8]) -> Reader {
     Reader::new(Bytes::from_static(bytes))
